@@ -50,19 +50,23 @@ export function settingsTables(): Record<string, string> {
     ),
     'topic configs': table(
       ['Config', 'Default', 'Broker setting', 'Description'],
-      Array.from(topicConfigs.values(), ({ name, default: value, synonyms, documentation }) => [
-        code(name),
-        code(value),
-        synonyms.map((synonym) => code(synonym.name)).join(', '),
-        documentation,
-      ]),
+      [...topicConfigs.values()]
+        .filter(({ isInternal }) => !isInternal)
+        .map(({ name, default: value, synonyms, documentation }) => [
+          code(name),
+          code(value),
+          synonyms.map((synonym) => code(synonym.name)).join(', '),
+          documentation,
+        ]),
     ),
     'group configs': table(
       ['Config', 'Default', 'Broker setting', 'Description'],
-      Array.from(GROUP_CONFIGS, ([name, config]) => {
-        const { default: value, documentation } = DEFINITIONS.get(config.setting ?? '') ?? config
-        return [code(name), code(value), code(config.setting ?? null), documentation!]
-      }),
+      [...GROUP_CONFIGS]
+        .filter(([, { isInternal }]) => !isInternal)
+        .map(([name, config]) => {
+          const { default: value, documentation } = DEFINITIONS.get(config.setting ?? '') ?? config
+          return [code(name), code(value), code(config.setting ?? null), documentation!]
+        }),
     ),
     'rejected settings': table(
       ['Setting', 'Why it prevents startup'],

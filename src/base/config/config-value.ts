@@ -20,6 +20,8 @@ export interface TopicConfig {
    * by leaving it out.
    */
   readonly isManaged?: true
+  /** Apache Kafka does not document it, and lists it only where it is set. */
+  readonly isInternal?: true
 }
 
 export interface Synonym {

@@ -307,6 +307,8 @@ const KAFKA_DEFINITIONS = {
     documentation: 'The standby replicas of each stateful task of a streams group.',
   },
   'group.streams.max.standby.replicas': { documentation: "The maximum of a group's `streams.num.standby.replicas`." },
+  'group.streams.num.warmup.replicas': { documentation: 'Has no effect, since millrace assigns no warm-up tasks.' },
+  'group.streams.max.warmup.replicas': { documentation: "The maximum of a group's `streams.num.warmup.replicas`." },
   'group.streams.initial.rebalance.delay.ms': {
     documentation: 'How long an empty streams group waits for more members before it assigns tasks.',
   },

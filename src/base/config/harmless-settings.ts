@@ -79,10 +79,6 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'They name Java classes. Share groups have the assignor `simple`, and their state and dead letters are always stored.',
   },
   {
-    names: ['group.streams.num.warmup.replicas', 'group.streams.max.warmup.replicas'],
-    reason: 'They limit warm-up tasks, and millrace assigns none.',
-  },
-  {
     names: ['group.coordinator.rebalance.protocols'],
     reason: 'The feature `group.version` decides whether the consumer protocol is served.',
   },
@@ -182,3 +178,9 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
     reason: "They configure Kafka's metrics. millrace serves its own at `/metrics`.",
   },
 ]
+
+export function isHarmlessSetting(name: string): boolean {
+  const matches = (pattern: string) =>
+    pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name
+  return HARMLESS_SETTINGS.some(({ names }) => names.some(matches))
+}

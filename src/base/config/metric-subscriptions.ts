@@ -1,7 +1,7 @@
 // The subscriptions to the metrics of clients (KIP-714), which are the configs of resource type 16. Pure.
 
 import { type LinearPattern, linearPattern } from '../lib/linear-pattern.ts'
-import { listOf } from './config-value.ts'
+import { listOf, validateConfigValue } from './config-value.ts'
 
 export const SUBSCRIPTION_CONFIGS = {
   metrics: { type: 'LIST', default: '', documentation: 'The prefixes of the metrics that clients push, or * for all.' },
@@ -43,8 +43,11 @@ export interface Subscription extends Requested {
 export function subscriptionOf(configs: ReadonlyMap<string, string>): Subscription | string {
   const unknown = [...configs.keys()].find((name) => !Object.hasOwn(SUBSCRIPTION_CONFIGS, name))
   if (unknown !== undefined) return `Unknown client metrics configuration: ${unknown}`
-  const intervalMs = Number(configs.get('interval.ms') ?? DEFAULT_INTERVAL_MS)
-  if (!Number.isInteger(intervalMs) || intervalMs < INTERVAL_MS_MIN || intervalMs > INTERVAL_MS_MAX)
+  const interval = configs.get('interval.ms') ?? `${DEFAULT_INTERVAL_MS}`
+  const invalid = validateConfigValue('interval.ms', 'INT', null, interval)
+  if (invalid !== null) return invalid
+  const intervalMs = Number(interval)
+  if (intervalMs < INTERVAL_MS_MIN || intervalMs > INTERVAL_MS_MAX)
     return `interval.ms must be between ${INTERVAL_MS_MIN} and ${INTERVAL_MS_MAX}`
   const patterns: [keyof ClientTraits, LinearPattern][] = []
   for (const pair of listOf(configs.get('match') ?? '')) {

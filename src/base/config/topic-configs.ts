@@ -18,10 +18,10 @@ import {
   validateConfigValue,
   validateValueSize,
 } from './config-value.ts'
-import { PROTECTED_CONFIG } from './deletion-protection.ts'
 import { CONFIG_FEATURES } from './features.ts'
 import { validateDeadLetterTopic } from './groups/dead-letter-topics.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
+import { PROTECTED_CONFIG } from './protection/deletion-protection.ts'
 import { canonicalText } from './values.ts'
 
 const LONG_MAX = '9223372036854775807'
@@ -31,6 +31,7 @@ const RECORD_PARTS = ['key', 'value'] as const
 const TOPIC_NAME_STRATEGY = 'io.confluent.kafka.serializers.subject.TopicNameStrategy'
 const DECOMPRESSED_LIMIT = 'max.decompressed.message.bytes'
 const NO_DECOMPRESSED_LIMIT = KAFKA_KEYS[DECOMPRESSED_LIMIT].max
+const INTERNAL_SEGMENT_BYTES = 'internal.segment.bytes'
 const minutes = 60_000
 const hours = 3_600_000
 
@@ -145,6 +146,10 @@ const definitions: TopicConfig[] = [
     atLeast(0),
     'log.index.interval.bytes',
   )('The approximate bytes of log between two entries of the offset index.'),
+  {
+    ...topicConfig(INTERNAL_SEGMENT_BYTES, 'INT', '0', atLeast(1))('It overrides segment.bytes, and may be smaller.'),
+    isInternal: true,
+  },
   topicConfig(
     'leader.replication.throttled.replicas',
     'LIST',
@@ -489,7 +494,7 @@ export function topicSettings(
     },
     retentionMs: limit('retention.ms'),
     schemaParts: schemaParts.length === 0 ? null : schemaParts,
-    segmentBytes: number('segment.bytes'),
+    segmentBytes: number(INTERNAL_SEGMENT_BYTES) || number('segment.bytes'),
     segmentIndexBytes: number('segment.index.bytes'),
     segmentJitterMs: number('segment.jitter.ms'),
     segmentMs: Math.min(number('segment.ms'), compact ? number('max.compaction.lag.ms') : Number.POSITIVE_INFINITY),

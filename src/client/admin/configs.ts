@@ -3,10 +3,11 @@ import { isSecretBrokerConfig } from '../../base/config/changeable-defaults.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
 import { CONFIG_DELETE, CONFIG_SET } from '../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
-import { describeConfigs, incrementalAlterConfigs } from '../apis.ts'
+import { incrementalAlterConfigs } from '../apis.ts'
 import type { Client } from '../client.ts'
 import { errorLines, type Outcome } from './errors.ts'
 import { deniedAmong } from './own-rights.ts'
+import { describeStoredConfigs } from './stored-configs.ts'
 
 /** Kafka's config resource types. */
 export const TOPIC = 2
@@ -44,7 +45,7 @@ export async function configsOf(
   keys: string[] | null,
 ): Promise<DescribeConfigsResult[]> {
   if (resources.length === 0) return []
-  const { results } = await client.request(describeConfigs, {
+  const { results } = await client.request(describeStoredConfigs, {
     resources: resources.map((resource) => ({ ...resourceOf(resource), configurationKeys: keys })),
     includeSynonyms: false,
     includeDocumentation: false,

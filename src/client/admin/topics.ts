@@ -1,5 +1,5 @@
 // Describes, creates and deletes topics.
-import { PROTECTED, protectedMessage } from '../../base/config/deletion-protection.ts'
+import { PROTECTED, protectedMessage } from '../../base/config/protection/deletion-protection.ts'
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { BROKER_DEFAULT } from '../../base/model/protocol-values.ts'

@@ -4,7 +4,7 @@
 // Only the active controller deletes topics, but the refusal of a broker also stops a downgrade at its first node.
 
 import { isTrue } from '../../base/config/config-value.ts'
-import { PROTECTED, PROTECTED_DEFAULT, protectedMessage } from '../../base/config/deletion-protection.ts'
+import { PROTECTED, PROTECTED_DEFAULT, protectedMessage } from '../../base/config/protection/deletion-protection.ts'
 import { nodesLacking } from '../../base/model/capabilities/cluster.ts'
 import { peerOfRegistration, type RegisteredRanges } from '../../base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

@@ -15,6 +15,7 @@ import {
 } from '../../base/wire/generated/19-create-topics.ts'
 import type { CreatedTopic, NewTopic } from '../../cluster/controller/commands.ts'
 import { type BrokerConfig, effectiveConfigs } from './broker-config.ts'
+import { forGenericTools } from './config-sources.ts'
 import { type ControlContext, defineControlApi, type ForwardingContext } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
 import { withinMutationQuota } from './mutation-quota.ts'
@@ -101,12 +102,8 @@ function result(
     topicConfigErrorCode: ErrorCode.None,
     numPartitions: topic.partitionCount,
     replicationFactor: topic.replicationFactor,
-    configs: topicConfigEntries(topic.configs, brokerConfigs).map(({ definition, value, source }) => ({
-      name: definition.name,
-      value,
-      readOnly: false,
-      configSource: source,
-      isSensitive: false,
-    })),
+    configs: topicConfigEntries(topic.configs, brokerConfigs).map(({ definition, value, source }) =>
+      forGenericTools({ name: definition.name, value, readOnly: false, configSource: source, isSensitive: false }),
+    ),
   }
 }

@@ -2,15 +2,17 @@
 // and its logger, with the source of each value. Runs on the control thread.
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
-import { changeableDefaults } from '../../base/config/changeable-defaults.ts'
+import { changeableDefaults, settingsWithoutEffect } from '../../base/config/changeable-defaults.ts'
 import { withoutListener } from '../../base/config/given.ts'
 import { isSetterConfig } from '../../base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS, groupConfigsOf } from '../../base/config/groups/group-configs.ts'
 import { KAFKA_KEYS } from '../../base/config/kafka-keys.ts'
 import { SUBSCRIPTION_CONFIGS } from '../../base/config/metric-subscriptions.ts'
+import { replicationRates } from '../../base/config/replication-rates.ts'
 import { canonicalText, type KeyFacts, type ValueType } from '../../base/config/values.ts'
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { SOFTWARE_THAT_TRUSTS_SOURCES } from '../../base/model/protocol-values.ts'
 import {
   type DescribeConfigsRequest,
   type DescribeConfigsResource,
@@ -29,10 +31,11 @@ import {
 } from '../../cluster/metadata/configs.ts'
 import { type BrokerConfig, effectiveConfigs, groupSettingsOf } from './broker-config.ts'
 import { ROOT_LOGGER, validateLoggerNode } from './broker-loggers.ts'
+import { brokerSynonyms, ConfigSource, forGenericTools } from './config-sources.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { authorizeConfigs } from './permissions.ts'
-import { ConfigSource, sourceOf, topicConfigEntries, topicConfigSynonyms } from './topic-config-entries.ts'
+import { topicConfigEntries, topicConfigSynonyms } from './topic-config-entries.ts'
 
 /** Kafka's numbers for the types of values. */
 const typeNumbers: Readonly<Record<ValueType, number>> = {
@@ -54,7 +57,13 @@ export const describeConfigs = defineControlApi(describeConfigsCodec, (request, 
       const described = describe(resource, context, brokerConfigs)
       const { resourceType, resourceName } = resource
       if ('code' in described) return { ...errorFields(described), resourceType, resourceName, configs: [] }
-      const configs = described.filter(isWanted(resource)).map((config) => withOptions(config, request))
+      const configs = described.filter(isWanted(resource)).map((config) => {
+        const asked = withOptions(config, request)
+        if (context.clientSoftware === SOFTWARE_THAT_TRUSTS_SOURCES) return asked
+        const shown = forGenericTools(asked)
+        // The synonyms are then the only sign that the config is set.
+        return shown.configSource === asked.configSource ? shown : { ...shown, synonyms: config.synonyms }
+      })
       return { ...errorFields(null), resourceType, resourceName, configs }
     }),
   }
@@ -152,12 +161,13 @@ function describeGroup(
   const setters = [...(stored ?? [])]
     .filter(([name]) => isSetterConfig(name))
     .map((each) => storedConfig(each, ConfigSource.group, 'STRING'))
-  const configs = Array.from(GROUP_CONFIGS, ([name, config]) => {
+  const listed = [...GROUP_CONFIGS].filter(([name, { isInternal }]) => !isInternal || stored?.has(name))
+  const configs = listed.map(([name, config]) => {
     const inherited = brokerConfigs.get(config.setting ?? '')
     const value = `${configOf(name)}`
     const own = stored?.has(name) ? [{ name, value, source: ConfigSource.group }] : []
-    const source = inherited === undefined || inherited.isDefault ? ConfigSource.default : sourceOf(inherited)
-    const synonyms = [...own, { name: inherited?.name ?? name, value: inherited?.value ?? config.default, source }]
+    const builtIn = [{ name, value: config.default, source: ConfigSource.default }]
+    const synonyms = [...own, ...(inherited === undefined ? builtIn : brokerSynonyms(inherited))]
     return {
       name,
       value,
@@ -193,23 +203,34 @@ function describeBroker(
     return invalidRequest(`Unexpected broker id, expected ${context.nodeId} or empty string, but received ${name}`)
   }
   const storedNames = new Set(stored.map(([each]) => each))
-  const read = [...brokerConfigs.values()].filter((each) => !storedNames.has(each.name))
-  return [...stored.map((each) => storedConfig(each, ConfigSource.broker)), ...read.map(readConfig)]
+  const read = [...brokerConfigs.values()].filter((each) => !storedNames.has(each.name) && isListed(each))
+  const withoutEffect = [...(context.image.configs.of(RESOURCE_BROKER, '') ?? [])].filter(
+    ([each]) => settingsWithoutEffect.has(each) && !storedNames.has(each) && !brokerConfigs.has(each),
+  )
+  return [
+    ...stored.map((each) => storedConfig(each, ConfigSource.broker)),
+    ...withoutEffect.map((each) => storedConfig(each, ConfigSource.brokersDefault)),
+    ...read.map(readConfig),
+  ]
+}
+
+/** Tools that move partitions delete their throttle, and then read the configs until it is gone. */
+function isListed({ name, isDefault }: BrokerConfig): boolean {
+  return !isDefault || !replicationRates.has(name)
 }
 
 /**
  * Describes a value from the settings file, the command line, a cluster-wide dynamic default, or the built-in default.
  */
 function readConfig(config: BrokerConfig): DescribeConfigsResourceResult {
-  const value = config.isSensitive ? null : config.value
-  const source = config.isDefault ? ConfigSource.default : sourceOf(config)
+  const synonyms = brokerSynonyms(config)
   return {
     name: config.name,
-    value,
+    value: synonyms[0]!.value,
     readOnly: config.isReadOnly,
-    configSource: source,
+    configSource: synonyms[0]!.source,
     isSensitive: config.isSensitive,
-    synonyms: [{ name: config.name, value, source }],
+    synonyms,
     configType: typeNumbers[config.type],
     documentation: config.documentation,
   }

@@ -4,9 +4,10 @@
 // The only dynamic broker configs are those of base/config/changeable-defaults.ts, and the stores of
 // one broker's listeners. A broker reads all others at startup.
 
-import { changeableDefaults } from '../../base/config/changeable-defaults.ts'
+import { changeableDefaults, settingsWithoutEffect } from '../../base/config/changeable-defaults.ts'
 import { CORDONED } from '../../base/config/cordoned-directories.ts'
-import { KAFKA_KEYS } from '../../base/config/kafka-keys.ts'
+import { factsOf } from '../../base/config/given.ts'
+import { isHarmlessSetting } from '../../base/config/harmless-settings.ts'
 import { validateStoredSetting } from '../../base/config/protective-settings.ts'
 import {
   FIXED_SECURITY,
@@ -76,7 +77,7 @@ export async function alterConfigs(
     const key = keyOf(resource)
     const error = byKey.has(key)
       ? invalid('Each resource must appear at most once.')
-      : (validateResource(resource, context) ??
+      : (validateResource(resource, isWhole, context) ??
         validatePrivileged(resource, isWhole, context) ??
         validateLimits(resource, isWhole, context))
     errors.set(key, error ?? (await validateStores(resource, { isWhole, validateOnly }, context)))
@@ -98,7 +99,7 @@ export async function alterConfigs(
   await submit(RESOURCE_BROKER, (brokers) => context.submit('alter-broker-configs', { brokers, ...how }))
   await submit(RESOURCE_GROUP, (groups) =>
     context.submit('alter-group-configs', {
-      groups: groups.map((group) => withSetters(group, context)),
+      groups: groups.map((group) => withSetters(group, isWhole, context)),
       settings: groupSettingsOf(context),
       ...how,
     }),
@@ -239,6 +240,7 @@ function changeOf({ name, configOperation, value }: AlteredConfig): ConfigChange
 /** The validation that does not need the controller. */
 function validateResource(
   { resourceType, resourceName, configs }: AlteredResource,
+  isWhole: boolean,
   context: ControlContext,
 ): ApiError | null {
   const unknown = configs.find(({ configOperation }) => OPERATIONS[configOperation] === undefined)
@@ -265,7 +267,7 @@ function validateResource(
     case RESOURCE_GROUP:
       return resourceName === ''
         ? invalid('Default group resources are not allowed.')
-        : authorizeDeadLetters(configs.map(changeOf), context)
+        : authorizeDeadLetters({ name: resourceName, changes: configs.map(changeOf) }, isWhole, context)
     default:
       return invalid(`Unknown resource type ${resourceType}`)
   }
@@ -287,16 +289,14 @@ function validateNodeId(
   return invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`)
 }
 
-/**
- * Kerberos settings are stored, as in Kafka, and the log says that they have no effect. No restart would give them one.
- */
 function validateDynamic(given: readonly AlteredConfig[]): ApiError | null {
   const isDynamic = (name: string) =>
-    changeableDefaults.has(name) ||
-    listenerOfStoreSetting(name) !== null ||
-    (name.startsWith('sasl.kerberos.') && name in KAFKA_KEYS)
+    changeableDefaults.has(name) || settingsWithoutEffect.has(name) || listenerOfStoreSetting(name) !== null
   const fixed = given.filter(({ name }) => !isDynamic(name))
   if (fixed.length === 0) return null
+  const unread = fixed.filter(({ name }) => isHarmlessSetting(name) || factsOf(name) === undefined)
+  if (unread.length > 0)
+    return invalid(`Cannot update these configs dynamically, no broker reads them: ${namesOf(unread)}`)
   return invalid(`Cannot update these configs dynamically, they are read when the broker starts: ${namesOf(fixed)}`)
 }
 

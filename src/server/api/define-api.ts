@@ -131,6 +131,8 @@ export interface MarkerRequest {
 
 export interface ControlContext extends RequestContext {
   readonly image: MetadataImage
+  /** It is absent for a request that has come through another node. */
+  readonly clientSoftware?: string | undefined
   readonly clusterId: string
   submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>>
   newUuid(): Uuid

@@ -34,6 +34,8 @@ export interface BareRequest {
   readonly apiKey: number
   readonly apiVersion: number
   readonly caller: Caller
+  /** The name and the version that a client of this broker has given. */
+  readonly clientSoftware?: string | undefined
   readonly body: Uint8Array
 }
 

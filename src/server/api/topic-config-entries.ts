@@ -5,18 +5,7 @@ import { effectiveTopicConfig, topicConfigs } from '../../base/config/topic-conf
 import { canonicalText } from '../../base/config/values.ts'
 import type { ResourceConfigs } from '../../cluster/metadata/configs.ts'
 import type { BrokerConfig } from './broker-config.ts'
-
-/** Kafka's numbers for config sources. */
-export const ConfigSource = {
-  topic: 1,
-  broker: 2,
-  brokersDefault: 3,
-  server: 4,
-  default: 5,
-  logger: 6,
-  subscription: 7,
-  group: 8,
-} as const
+import { brokerSynonyms, ConfigSource, type ConfigSynonym, sourceOf } from './config-sources.ts'
 
 export interface TopicConfigEntry {
   readonly definition: TopicConfig
@@ -33,24 +22,14 @@ export function topicConfigEntries(
     const config = brokerConfigs.get(name)
     return config === undefined || config.isDefault || config.value === null ? undefined : config
   }
-  return Array.from(topicConfigs.values(), (definition) => {
+  const listed = [...topicConfigs.values()].filter(({ name, isInternal }) => !isInternal || overrides?.has(name))
+  return listed.map((definition) => {
     const { value, source } = effectiveTopicConfig(definition, overrides, (name) => setAs(name)?.value ?? undefined)
     if (definition.isManaged) return { definition, value, source: ConfigSource.default }
     if (source !== 'server') return { definition, value, source: ConfigSource[source] }
     const set = definition.synonyms.map(({ name }) => setAs(name)).find((each) => each !== undefined)!
     return { definition, value, source: sourceOf(set) }
   })
-}
-
-/** The source of a value that is not a default. */
-export function sourceOf({ storedFor }: BrokerConfig): number {
-  return ConfigSource[storedFor ?? 'server']
-}
-
-export interface ConfigSynonym {
-  readonly name: string
-  readonly value: string | null
-  readonly source: number
 }
 
 /**
@@ -66,11 +45,8 @@ export function topicConfigSynonyms(
   const value = typed === undefined ? null : canonicalText(typed, definition.type)
   const fromTopic = value === null ? [] : [{ name: definition.name, value, source: ConfigSource.topic }]
   const known = definition.synonyms.flatMap(({ name }) => brokerConfigs.get(name) ?? [])
-  const set = known.filter((each) => !each.isDefault)
-  const byDefault = known.filter((each) => each.isDefault && each.value !== null)
-  return [
-    ...fromTopic,
-    ...set.map((each) => ({ name: each.name, value: each.value, source: sourceOf(each) })),
-    ...byDefault.map((each) => ({ name: each.name, value: each.value, source: ConfigSource.default })),
-  ]
+  const inherited = known.flatMap(brokerSynonyms)
+  const set = inherited.filter(({ source }) => source !== ConfigSource.default)
+  const byDefault = inherited.filter(({ source, value }) => source === ConfigSource.default && value !== null)
+  return [...fromTopic, ...set, ...byDefault]
 }

@@ -4,7 +4,7 @@
 //
 // Owner: the control thread.
 import { changeableDefaults } from '../../base/config/changeable-defaults.ts'
-import { PROTECTED_DEFAULT } from '../../base/config/deletion-protection.ts'
+import { PROTECTED_DEFAULT } from '../../base/config/protection/deletion-protection.ts'
 import { listenerOfStoreSetting } from '../../base/config/security/stored-stores.ts'
 import type { Settings } from '../../base/config/settings.ts'
 import type { Log } from '../../base/observe/log.ts'

@@ -75,8 +75,14 @@ export class ShardRequests implements ColdRequests {
     return (writer) => api.writeResponse(writer, apiVersion, response)
   }
 
-  async #forward({ apiKey, apiVersion, caller, call }: ColdRequest, reader: Reader): Promise<WriteBody> {
-    const request = { apiKey, apiVersion, caller, body: reader.bytes.slice(reader.position, reader.end) }
+  async #forward({ apiKey, apiVersion, caller, connection, call }: ColdRequest, reader: Reader): Promise<WriteBody> {
+    const request = {
+      apiKey,
+      apiVersion,
+      caller,
+      clientSoftware: connection.clientSoftware,
+      body: reader.bytes.slice(reader.position, reader.end),
+    }
     const { body, decodeError } = await this.#control.handleRequest(request)
     if (decodeError !== null) throw new MalformedRequestError(decodeError)
     // The control thread has logged why there is no response.

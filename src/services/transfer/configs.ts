@@ -17,7 +17,7 @@ import {
 } from '../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { listConfigResourcesApi } from '../../base/wire/generated/74-list-config-resources.ts'
-import { describeConfigs } from '../../client/apis.ts'
+import { describeStoredConfigs } from '../../client/admin/stored-configs.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import {
   RESOURCE_BROKER,
@@ -74,7 +74,7 @@ export async function* describeResources(
       resourceName,
       configurationKeys: resourceType === RESOURCE_GROUP ? GROUP_CONFIG_NAMES : null,
     }))
-    const { results } = await client.request(describeConfigs, {
+    const { results } = await client.request(describeStoredConfigs, {
       resources: requested,
       includeSynonyms: false,
       includeDocumentation: false,

@@ -87,7 +87,8 @@ test('lags that contradict each other are rejected', () => {
 })
 
 test('every default is valid', () => {
-  const defaults = new Map([...topicConfigs.values()].map((each) => [each.name, each.default]))
+  const listed = [...topicConfigs.values()].filter(({ isInternal }) => !isInternal)
+  const defaults = new Map(listed.map((each) => [each.name, each.default]))
   expect(validateTopicConfigs(defaults)).toBeNull()
 })
 

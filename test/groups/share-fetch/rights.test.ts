@@ -1,8 +1,10 @@
 // The ACLs of share fetches, acknowledgements, counts and dead letters.
+
 import { expect, onTestFinished, test } from 'vitest'
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { Operation, ResourceType } from '../../../src/base/model/acl.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { configsOf } from '../../../src/client/admin/configs.ts'
 import { fetchRecords } from '../../../src/client/records.ts'
 import { shareAcknowledge } from '../../../src/client/share-requests.ts'
 import { createTopics } from '../../kit/admin.ts'
@@ -77,4 +79,18 @@ test('dead letters go only where the user who directs them could copy them', asy
   await expect(configure({ 'millrace.setter.errors.deadletterqueue.topic.name': '|User:admin' })).rejects.toThrow(
     'Unknown',
   )
+})
+
+test("a tool that writes a group's configs back does not become the user who directs its dead letters", async () => {
+  const broker = await startWithAcls()
+  const { name, client, configure } = await newQueue(broker)
+  const topic = { 'errors.deadletterqueue.topic.name': 'dlq.own' }
+  const setter = 'millrace.setter.errors.deadletterqueue.topic.name'
+  const setterNow = async () => (await configsOf(client, [{ group: name }], [setter]))[0]!.configs[0]!.value
+  await configure({ ...topic, [setter]: '/10.0.0.1|User:tenant' })
+
+  await configure({ ...topic, 'share.delivery.count.limit': 3 })
+  expect(await setterNow()).toBe('/10.0.0.1|User:tenant')
+  await configure(topic)
+  expect(await setterNow()).toBe('/127.0.0.1|User:ANONYMOUS')
 })

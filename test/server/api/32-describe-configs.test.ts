@@ -56,7 +56,7 @@ test.each(versionsOf(describeConfigsApi))("v%i: a topic's configs and their sour
   const request = send([{}], { includeSynonyms: true, includeDocumentation: true })
   const [result] = (await call(version, request, context)).results
   expect(result).toMatchObject({ errorCode: 0, resourceType: 2, resourceName: 't' })
-  expect(result!.configs).toHaveLength(topicConfigs.size)
+  expect(result!.configs).toHaveLength([...topicConfigs.values()].filter(({ isInternal }) => !isInternal).length)
   const config = (name: string) => result!.configs.find((each) => each.name === name)!
   expect(config('cleanup.policy')).toMatchObject({ value: 'compact', configSource: 1, readOnly: false })
   expect(config('cleanup.policy').synonyms).toEqual([
@@ -66,7 +66,10 @@ test.each(versionsOf(describeConfigsApi))("v%i: a topic's configs and their sour
   expect(config('retention.ms')).toMatchObject({
     value: '7200000',
     configSource: 4,
-    synonyms: [{ name: 'log.retention.hours', value: '2', source: 4 }],
+    synonyms: [
+      { name: 'log.retention.hours', value: '2', source: 4 },
+      { name: 'log.retention.hours', value: '168', source: 5 },
+    ],
   })
   expect(config('segment.bytes')).toMatchObject({
     value: '1073741824',
@@ -117,7 +120,10 @@ test('a topic config that is stored as typed is returned in canonical form', asy
   const context = await controlContext({ image: typed, brokerConfigs })
   const [result] = (await call(4, send([{}], { includeSynonyms: true }), context)).results
   const config = (name: string) => result!.configs.find((each) => each.name === name)!
-  expect(config('retention.ms')).toMatchObject({ value: '7000', synonyms: [{ value: '7000' }, { value: '2' }] })
+  expect(config('retention.ms')).toMatchObject({
+    value: '7000',
+    synonyms: [{ value: '7000' }, { value: '2' }, { value: '168' }],
+  })
   expect(config('cleanup.policy').value).toBe('compact,delete')
 })
 

@@ -99,7 +99,7 @@ test.each([
     rejected,
     /^Cannot update these configs dynamically.*log.dirs$/,
   ],
-  ['all brokers', BROKER, '', [change('num.io.threads', '9')], rejected, /^Cannot update these configs dynamically/],
+  ['all brokers', BROKER, '', [change('num.partitions', '9')], rejected, /^Cannot update these configs dynamically/],
   ['another broker', BROKER, '2', [], rejected, 'Unexpected broker id, expected 1, but received 2'],
   ['no broker', BROKER, 'one', [], rejected, 'Node id must be an integer, but it is: one'],
   ['a logger', BROKER_LOGGER, '1', [change('kafka', 'DEBUG')], ErrorCode.InvalidConfig, 'no logger kafka'],
@@ -150,7 +150,7 @@ test('the active controller accepts the configs of every registered broker', asy
   const send = async (config: IncrementallyAlterableConfig) =>
     (await alterSingle(1, { resources: [{ ...resource, configs: [config] }], validateOnly: false }, context)).responses
   expect(await send(change('log.retention.ms', null, DELETE))).toMatchObject([{ errorCode: 0 }])
-  expect(await send(change('num.io.threads', '1'))).toMatchObject([
+  expect(await send(change('num.partitions', '1'))).toMatchObject([
     { errorMessage: expect.stringContaining('they are read when the broker starts') },
   ])
 })

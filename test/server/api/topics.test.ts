@@ -44,7 +44,7 @@ test.each(versionsOf(createTopicsApi))('create topics v%i', async (version) => {
   expect(first!.topicId).toBe(version >= 7 ? context.image.topics.byName('a')!.topicId : ZERO_UUID)
   if (version >= 5) {
     expect(first).toMatchObject({ numPartitions: 1, replicationFactor: 1 })
-    expect(first!.configs).toHaveLength(topicConfigs.size)
+    expect(first!.configs).toHaveLength([...topicConfigs.values()].filter(({ isInternal }) => !isInternal).length)
     expect(first!.configs!.find(({ name }) => name === 'retention.ms')).toMatchObject({ value: '5', configSource: 1 })
   }
 })

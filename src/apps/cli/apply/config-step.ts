@@ -1,6 +1,6 @@
 // Plans the configs of a topic that exists.
 
-import { PROTECTED } from '../../../base/config/deletion-protection.ts'
+import { PROTECTED } from '../../../base/config/protection/deletion-protection.ts'
 import { topicConfigs } from '../../../base/config/topic-configs.ts'
 import { canonicalText } from '../../../base/config/values.ts'
 import { CONFIG_DELETE, CONFIG_SET } from '../../../base/model/protocol-values.ts'

@@ -6,8 +6,8 @@ import { TOPIC } from '../../../client/admin/configs.ts'
 import { errorLines } from '../../../client/admin/errors.ts'
 import { lackingOnCluster } from '../../../client/admin/health/rights.ts'
 import { countHiddenTopics, hiddenInWords } from '../../../client/admin/hidden.ts'
+import { describeStoredConfigs } from '../../../client/admin/stored-configs.ts'
 import { addPartitions, createTopic, deleteTopicsNamed, topicsOf } from '../../../client/admin/topics.ts'
-import { describeConfigs } from '../../../client/apis.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
 import { type FoundPartition, findPlacement } from '../cluster/placement.ts'
 import { configStep } from './config-step.ts'
@@ -90,7 +90,7 @@ async function configsOfTopics(client: Client, topics: readonly WantedTopic[]) {
   const results = []
   while (left.length > 0) {
     const request = { resources: left.splice(0, DESCRIBED_AT_ONCE), includeSynonyms: true, includeDocumentation: false }
-    results.push(...(await client.request(describeConfigs, request)).results)
+    results.push(...(await client.request(describeStoredConfigs, request)).results)
   }
   return new Map(results.map((result) => [result.resourceName, result]))
 }

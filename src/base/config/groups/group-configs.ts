@@ -1,6 +1,7 @@
 // The configs of a group. Most override a setting of the broker. They need no group, and outlive it. Pure.
 
 import { ATTEMPTS_LIMIT, ATTEMPTS_MAX } from '../../model/acknowledge-type.ts'
+import { listOf } from '../config-value.ts'
 import { type KeyFacts, parseValue, type Value, type ValueOf } from '../values.ts'
 import { DEAD_LETTERS_PREFIX } from './dead-letter-topics.ts'
 import { offsetResetOf } from './offset-reset.ts'
@@ -13,6 +14,8 @@ interface GroupConfig extends KeyFacts {
   /** The broker's setting that gives the default and the documentation. */
   readonly setting?: string
   readonly documentation?: string
+  /** Apache Kafka does not document it, and lists it only where it is set. */
+  readonly isInternal?: true
   /** The broker's settings that bound the value. */
   readonly minSetting?: string
   readonly maxSetting?: string
@@ -34,12 +37,27 @@ const own = <Name extends keyof typeof OWN_SHARE_DEFINITIONS>(name: Name) => ({
   setting: name,
 })
 
+const OFFLOAD = {
+  type: 'BOOLEAN',
+  default: 'true',
+  isInternal: true,
+  documentation: "Has no effect. Assignors run on their coordinator's thread.",
+} as const
+
 const DEFINITIONS = {
+  'consumer.assignor.offload.enable': OFFLOAD,
+  'share.assignor.offload.enable': OFFLOAD,
+  'streams.assignor.offload.enable': OFFLOAD,
   ...bounded('consumer.session.timeout.ms', 'consumer.heartbeat.interval.ms', 'consumer.assignment.interval.ms'),
   ...bounded('streams.session.timeout.ms', 'streams.heartbeat.interval.ms', 'streams.assignment.interval.ms'),
   'streams.num.standby.replicas': {
     ...count('streams.num.standby.replicas'),
     maxSetting: 'group.streams.max.standby.replicas',
+  },
+  'streams.num.warmup.replicas': {
+    ...count('streams.num.warmup.replicas'),
+    maxSetting: 'group.streams.max.warmup.replicas',
+    isInternal: true,
   },
   'streams.initial.rebalance.delay.ms': count('streams.initial.rebalance.delay.ms'),
   'streams.assignor.name': {
@@ -52,6 +70,7 @@ const DEFINITIONS = {
     type: 'LIST',
     default: null,
     setting: 'group.streams.rack.aware.assignment.tags',
+    rule: rackTagsProblem,
   },
   'streams.task.offset.interval.ms': {
     ...count('streams.task.offset.interval.ms'),
@@ -160,6 +179,12 @@ export function validateGroupConfigs(configs: ReadonlyMap<string, string>, setti
   return (configs.has(first) || configs.has(longest)) && configOf(first) > configOf(longest)
     ? `${first} must be at most ${longest}, which is ${configOf(longest)}`
     : null
+}
+
+function rackTagsProblem(text: string): string | null {
+  const tags = listOf(text)
+  if (tags.includes('')) return 'has an empty tag'
+  return new Set(tags).size < tags.length ? 'has a tag twice' : null
 }
 
 /** The broker writes dead letters with its own rights, so the operator decides which names are open to groups. */

@@ -1,9 +1,15 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only `changeableDefaults` and
 // stores are dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for
 // one can only be deleted. Pure.
-import { BALANCE_PAUSED, brokerStates, validateBalanceScope } from '../../../base/config/balance-definitions.ts'
-import { changeableDefaults, problemOfDynamicValue } from '../../../base/config/changeable-defaults.ts'
-import { PROTECTED_DEFAULT } from '../../../base/config/deletion-protection.ts'
+
+import { validateBalanceScope } from '../../../base/config/balance-definitions.ts'
+import {
+  changeableDefaults,
+  problemOfDynamicValue,
+  settingsWithoutEffect,
+} from '../../../base/config/changeable-defaults.ts'
+import { PROTECTED_DEFAULT } from '../../../base/config/protection/deletion-protection.ts'
+import { isProtection } from '../../../base/config/protection/own-configs.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { MIN_INSYNC_REPLICAS } from '../../../base/model/protocol-values.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
@@ -34,11 +40,13 @@ function alter(
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.of(RESOURCE_BROKER, resourceName) ?? new Map()
-  // A client that replaces all configs to change one does not mean to end a drain, a removal, a pause or a protection.
-  const isState = (name: string) => brokerStates.has(name) || name === BALANCE_PAUSED || name === PROTECTED_DEFAULT
-  const after = new Map(isWhole ? [...before].filter(([name]) => isState(name)) : before)
+  const after = new Map(isWhole ? [...before].filter(([name, value]) => isProtection(name, value)) : before)
   for (const change of changes) {
-    const error = applyChange(change, after, changeableDefaults.get(change.name))
+    const error = applyChange(
+      change,
+      after,
+      changeableDefaults.get(change.name) ?? settingsWithoutEffect.get(change.name),
+    )
     if (error !== null) return error
   }
   const changed = [...configRecords(RESOURCE_BROKER, resourceName, before, after)]
@@ -60,7 +68,7 @@ function validateScope(name: string, broker: string): string | null {
 
 /** The caller has already rejected values for all other settings. */
 function validateValue(name: string, value: string | null): ApiError | null {
-  if (value === null || !changeableDefaults.has(name)) return null
+  if (value === null || !(changeableDefaults.has(name) || settingsWithoutEffect.has(name))) return null
   const problem = problemOfDynamicValue(name, value)
   if (problem === null) return null
   const message = `Invalid value ${value} for configuration ${name}: it ${problem}`

@@ -10,6 +10,7 @@ import {
 } from '../../../base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS, validateGroupConfig, validateGroupConfigs } from '../../../base/config/groups/group-configs.ts'
 import { SUBSCRIPTION_CONFIGS, subscriptionOf } from '../../../base/config/metric-subscriptions.ts'
+import { isProtection } from '../../../base/config/protection/own-configs.ts'
 import { ATTEMPTS_LIMIT } from '../../../base/model/acknowledge-type.ts'
 import { nodesLacking } from '../../../base/model/capabilities/cluster.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -64,7 +65,10 @@ export function alterSubscriptions(state: ControllerState, command: CommandOf<'a
       new Map([...after].filter(([name]) => definitions.has(name) || changed.some((each) => each.name === name))),
     )
     if (typeof message !== 'string') return null
-    return { code: message.startsWith('Illegal') ? ErrorCode.InvalidConfig : ErrorCode.InvalidRequest, message }
+    return {
+      code: /^(Illegal|Invalid value)/.test(message) ? ErrorCode.InvalidConfig : ErrorCode.InvalidRequest,
+      message,
+    }
   }
   const definitions = new Map(Object.entries(SUBSCRIPTION_CONFIGS))
   return alterAll(state, command.subscriptions, command, { type: RESOURCE_CLIENT_METRICS, definitions, validate })
@@ -80,10 +84,10 @@ function alterAll(
   const room = new Room(state)
   const alter = ({ name, changes }: ConfigChanges): ApiError | null => {
     const before = state.image.configs.of(type, name) ?? new Map<string, string>()
-    // An unknown config is not described, so only a request that names it removes it.
-    const after = new Map(
-      isWhole ? [...before].filter(([key]) => !definitions.has(key) && !isSetterConfig(key)) : before,
-    )
+    // These are not described as the resource's own, so only a request that names one removes it.
+    const isKept = ([key, value]: [string, string]) =>
+      definitions.has(key) ? isProtection(key, value) : !isSetterConfig(key)
+    const after = new Map(isWhole ? [...before].filter(isKept) : before)
     const unapplied = changes
       .map((change) => applyChange(change, after, definitions.get(change.name)))
       .find((each) => each !== null)

@@ -1,6 +1,6 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
 // error leaves that topic unchanged, and does not affect the others. Pure.
-import { PROTECTED } from '../../../base/config/deletion-protection.ts'
+import { isProtection } from '../../../base/config/protection/own-configs.ts'
 import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
@@ -34,7 +34,7 @@ function alter(
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.ofTopic(name) ?? new Map()
-  const after = new Map(isWhole ? [...before].filter(([key]) => isKeptUnlessNamed(key)) : before)
+  const after = new Map(isWhole ? [...before].filter(isKeptUnlessNamed) : before)
   for (const change of changes) {
     const error = applyChange(change, after, topicConfigs.get(change.name))
     if (error !== null) return error
@@ -52,12 +52,9 @@ function alter(
   return refusal
 }
 
-/**
- * A client that replaces all configs to change one does not mean to end a protection. It cannot know of the others,
- * which are not described as the topic's own.
- */
-function isKeptUnlessNamed(name: string): boolean {
-  return name === PROTECTED || !topicConfigs.has(name) || topicConfigs.get(name)!.isManaged === true
+/** A client that replaces all configs cannot know of these, since they are not described as the topic's own. */
+function isKeptUnlessNamed([name, value]: [string, string]): boolean {
+  return isProtection(name, value) || !topicConfigs.has(name) || topicConfigs.get(name)!.isManaged === true
 }
 
 function validateName(name: string): ApiError | null {

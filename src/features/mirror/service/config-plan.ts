@@ -9,7 +9,7 @@
 //
 // Pure. topics.ts reads the configs of both clusters, calls this, and sends the result to the controller.
 
-import { PROTECTED } from '../../../base/config/deletion-protection.ts'
+import { PROTECTED } from '../../../base/config/protection/deletion-protection.ts'
 import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { canonicalText } from '../../../base/config/values.ts'
 import { someOf } from '../../../services/transfer/report.ts'

@@ -14,7 +14,8 @@ import type {
 import type { Reader } from '../../../base/wire/reader.ts'
 import type { Writer } from '../../../base/wire/writer.ts'
 import { TOPIC as TOPIC_RESOURCE_TYPE } from '../../../client/admin/configs.ts'
-import { type ClientApi, describeConfigs } from '../../../client/apis.ts'
+import { describeStoredConfigs } from '../../../client/admin/stored-configs.ts'
+import type { ClientApi } from '../../../client/apis.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
 import { NAMES_PER_REQUEST_MAX } from '../../../services/transfer/session.ts'
 import type { Remarks } from './remarks.ts'
@@ -79,14 +80,14 @@ function toDescribedConfig({ name, value, configSource }: ResponseConfig): Descr
 
 /** Apache Kafka before 1.1 has only version 0. The generated codecs lack that version, so it is written out below. */
 const describeConfigsOfAnyVersion: ClientApi<DescribeConfigsRequest, ConfigsResponse> = {
-  ...describeConfigs,
+  ...describeStoredConfigs,
   minVersion: 0,
   write(writer, version, request) {
-    if (version > 0) describeConfigs.write(writer, version, request)
+    if (version > 0) describeStoredConfigs.write(writer, version, request)
     else writeRequestV0(writer, request)
   },
   read(reader, version) {
-    return version > 0 ? describeConfigs.read(reader, version) : readResponseV0(reader)
+    return version > 0 ? describeStoredConfigs.read(reader, version) : readResponseV0(reader)
   },
 }
 

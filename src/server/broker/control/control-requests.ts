@@ -184,7 +184,7 @@ export class ControlRequests {
 
   async #bodyOf(apis: ApiTable, request: BareRequest): Promise<Uint8Array> {
     const { shared, forwarding, errors, log } = this.#options
-    const { apiKey, apiVersion, caller, body } = request
+    const { apiKey, apiVersion, caller, clientSoftware, body } = request
     const api = apis.cold.get(apiKey) as Extract<ColdApi, { runsOn: 'control' }>
     const reader = new Reader()
     const view = new DataView(body.buffer, body.byteOffset, body.length)
@@ -194,7 +194,7 @@ export class ControlRequests {
     const forwards = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
     const warn = (message: string) => log.write('warn', () => ({ clientId: shown(caller.clientId ?? '') }), message)
     const authorizer = this.#authorizerOf(api, decoded)
-    const context = { ...shared, apiVersion, caller, warn, authorizer }
+    const context = { ...shared, apiVersion, caller, clientSoftware, warn, authorizer }
     const isForController = forwards && api.isServedHere?.(decoded, context) !== true
     const rejection = isForController ? ((await api.rejectForwarding?.(decoded, context)) ?? null) : null
     if (isForController && rejection === null) {
