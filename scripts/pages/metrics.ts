@@ -18,7 +18,7 @@ const FEATURES = await stagedFeatures('healthy')
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   [
     'Requests and traffic',
-    /^millrace_(request|too_old|connections|received|sent|sendfile|appended|misplaced|relayed|fetch|cold)/,
+    /^millrace_(request|too_old|connections|consumed|received|sent|sendfile|appended|misplaced|relayed|fetch|cold)/,
   ],
   [
     'Partitions and replication',

@@ -19,8 +19,16 @@ export const COUNTER_NAMES = [
   /** The requests in a version before the oldest that is served. */
   'tooOldRequests',
   'frames',
+  /** These two count the bytes of all sockets, those to other brokers included. */
   'receivedBytes',
   'sentBytes',
+  /** These two count the frames of requests and responses, except for the fetches of other brokers. */
+  'clientReceivedBytes',
+  'clientSentBytes',
+  /** These three count the record batches in responses: to consumers, to other brokers, and from leaders. */
+  'consumedBytes',
+  'replicationSentBytes',
+  'replicationReceivedBytes',
   'appendedBatches',
   'appendedRecords',
   'appendedBytes',

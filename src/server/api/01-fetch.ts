@@ -34,7 +34,7 @@ import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
 import type { FetchPart, PartOwner } from './fetch-part.ts'
 import { FetchParts, type PartsContext } from './fetch-parts.ts'
-import { fillResponse, type ResponseContext } from './fetch-response.ts'
+import { countResponse, fillResponse, type ResponseContext } from './fetch-response.ts'
 import type { Gate } from './gate.ts'
 import { leaderEpochError } from './leader-error.ts'
 import { LEADER, nearestReplica } from './replica-selector.ts'
@@ -176,6 +176,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     const isExempt = this.replicaId >= 0 && this.#mayRead('')
     this.isExempt = isExempt
     this.#readsToLogEnd = replicaId === LOG_END_READER && this.#isFromBroker()
+    this.isReplication = isExempt || this.#readsToLogEnd
     this.#begin(context)
     return isExempt
   }
@@ -268,6 +269,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
   override encode(writer: Writer): void {
     this.#response.throttleTimeMs = this.isExempt ? 0 : this.#quotas.throttleTimeMs(this.caller!, this.apiKey)
     writeFetchResponse(writer, this.apiVersion, this.#response)
+    countResponse(this.#parts, this.isReplication, this.#context)
   }
 
   override finish(): void {

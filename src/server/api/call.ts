@@ -49,6 +49,8 @@ export abstract class Call {
   mustClose = false
   /** The request comes from another node, or is part of a login, so no quota applies. */
   isExempt = false
+  /** Another broker fetches records for its replica. */
+  isReplication = false
   /** The shard that owns all partitions of a Produce, a Fetch or a share call; negative if there is no such shard. */
   shard = NO_SHARD
   /** The memory that the call takes while in flight: its frame, its decoded request and itself. */
@@ -111,6 +113,7 @@ export abstract class Call {
     this.isSilent = false
     this.mustClose = false
     this.isExempt = false
+    this.isReplication = false
     this.shard = NO_SHARD
   }
 }

@@ -1,6 +1,7 @@
 // Builds a Fetch response from the partitions that were read. An incremental response has only those with changes.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { FetchableTopicResponse, FetchResponse } from '../../base/wire/generated/01-fetch.ts'
 import type { BrokersImage } from '../../cluster/metadata/brokers.ts'
 import { partitionOf } from '../../cluster/metadata/topics.ts'
@@ -15,6 +16,7 @@ const CURRENT_LEADER_FROM = 16
 export interface ResponseContext {
   readonly routes: Routes
   readonly brokers: BrokersImage
+  readonly counters: Counters
   /**
    * Calls `onAborted` for each aborted transaction that the part's records may belong to, in the order of their
    * markers.
@@ -39,6 +41,13 @@ export function fillResponse(response: FetchResponse, parts: FetchParts, context
   if (session === null) return
   response.sessionId = session.id
   if (isIncremental) session.advance()
+}
+
+/** Bytes are counted as they leave and not as they are read, because a fetch that waits reads them again. */
+export function countResponse(parts: FetchParts, isReplication: boolean, { counters }: ResponseContext): void {
+  let bytes = 0
+  for (let i = 0; i < parts.count; i++) bytes += parts.at(i).byteLength
+  counters.add(isReplication ? COUNTER.replicationSentBytes : COUNTER.consumedBytes, bytes)
 }
 
 function addPartition(topic: FetchableTopicResponse, part: FetchPart, context: ResponseContext): void {

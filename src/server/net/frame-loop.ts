@@ -11,6 +11,7 @@ import { List, removeFirst } from '../../base/lib/list.ts'
 import type { Arena, ArenaView } from '../../base/memory/arena.ts'
 import { Pieces } from '../../base/memory/pieces.ts'
 import { NO_DAMAGE } from '../../base/model/damage.ts'
+import { FRAME_SIZE_BYTES } from '../../base/model/protocol-values.ts'
 import {
   CLOSED_BY_ERROR,
   CLOSED_BY_PEER,
@@ -492,6 +493,7 @@ export class FrameLoop {
       call.encode(output)
       const isLent = output.finish(token)
       connection.sentBytes += output.frameBytes
+      if (!call.isReplication) this.#options.counters.add(COUNTER.clientSentBytes, FRAME_SIZE_BYTES + output.frameBytes)
       if (this.#throttles.isActive && !call.isExempt) this.#throttles.muteIfOver(connection, call.caller!, call.apiKey)
       if (isLent) {
         this.#leases.lend(token, call, connection, this.#shard!.core.nowMs())

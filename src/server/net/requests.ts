@@ -9,6 +9,7 @@ import { LIMITS } from '../../base/config/limits.ts'
 import { Operation } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { FRAME_SIZE_BYTES } from '../../base/model/protocol-values.ts'
 import { COUNTER } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
 import { DecodeError } from '../../base/wire/errors.ts'
@@ -165,6 +166,8 @@ export class Requests {
       // The audit log has the reason why a login has failed.
       if (caller === null) return !connection.login?.hasFailed && this.#rejectVersion(connection)
       this.#start(connection, caller, arena.blockOf(offset))
+      const isOfFollower = header.requestApiKey === fetchApi.key && this.charged === null
+      if (!isOfFollower) this.#shard.counters.add(COUNTER.clientReceivedBytes, FRAME_SIZE_BYTES + length)
       if (!connection.isIntroduced) this.#introduce(connection)
       return true
     } catch (error) {

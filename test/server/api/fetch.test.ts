@@ -6,6 +6,7 @@ import { Deadlines } from '../../../src/base/lib/deadlines.ts'
 import { ANONYMOUS } from '../../../src/base/model/caller.ts'
 import { ConnectionUse } from '../../../src/base/model/connection-use.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { COUNTER, Counters, createCountersMemory } from '../../../src/base/observe/counters.ts'
 import { FetchResponse, readFetchResponse } from '../../../src/base/wire/generated/01-fetch.ts'
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import { Reader } from '../../../src/base/wire/reader.ts'
@@ -40,6 +41,7 @@ interface Played {
 class World implements FetchContext {
   readonly routes = new Routes(1)
   readonly brokers: BrokersImage
+  readonly counters = new Counters(createCountersMemory(1), 0)
   readonly sessions: FetchSessions
   readonly nodeId = 1
   authorizer: Authorizer = allowAll
@@ -869,6 +871,29 @@ describe("a follower's session", () => {
       world.pass(10)
       expect(response()).toMatchObject({ error: 0, parts: [] })
     })
+  })
+})
+
+describe('the counted bytes', () => {
+  const counted = () => ({
+    consumed: world.counters.get(COUNTER.consumedBytes),
+    replicated: world.counters.get(COUNTER.replicationSentBytes),
+  })
+
+  test('are those of the response, however often a waiting fetch has read them', () => {
+    world.at('t1', 0).bytes = 100
+    const { response } = begin(world, { topics: BOTH, minBytes: 600, maxWaitMs: 500 })
+    world.grow('t1', 0, 200)
+    expect(counted()).toEqual({ consumed: 0, replicated: 0 })
+    world.grow('t2', 2, 400)
+    expect(response()!.parts).toEqual(['t1-0 300', 't1-1 0', 't2-2 400'])
+    expect(counted()).toEqual({ consumed: 700, replicated: 0 })
+  })
+
+  test('of a follower are no consumption', () => {
+    world.at('t1', 0).bytes = 100
+    expect(send(world, { topics: { t1: { 0: 0 } }, replicaId: 2 }).parts).toEqual(['t1-0 100'])
+    expect(counted()).toEqual({ consumed: 0, replicated: 100 })
   })
 })
 

@@ -10,7 +10,7 @@ const linesOf = (text: string, series: string) => text.split('\n').filter((line)
 
 test('counters, gauges and histograms, each with its type', async () => {
   const { metrics, counters, histograms } = stage()
-  counters.set(COUNTER.receivedBytes, 5_000_000_000)
+  counters.set(COUNTER.clientReceivedBytes, 5_000_000_000)
   histograms.observeRequest(0, 0, 0, 50, 100)
   histograms.observeRequest(0, 0, 0, 0, 1_000_000)
   const text = await metrics.text()

@@ -20,7 +20,11 @@ function send(requestApiKey: number, requestApiVersion: number): [boolean, ColdR
   const bytes = writer.written().slice()
   const cold: ColdRequest[] = []
   const requests = new Requests({
-    shard: { alert() {}, core: { arena: { bytes, view: new DataView(bytes.buffer), blockOf: () => 0 } } },
+    shard: {
+      alert() {},
+      counters: { add() {} },
+      core: { arena: { bytes, view: new DataView(bytes.buffer), blockOf: () => 0 } },
+    },
     cold: { handle: (request: ColdRequest) => new Promise(() => cold.push(request)) },
     gate: openGate,
     log: { write: () => {} },

@@ -62,13 +62,12 @@ export interface BrokerMetricsOptions {
 /** The counters that are exported, each with one sample for each shard. */
 const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] = [
   ['tooOldRequests', 'too_old_requests_total', 'Requests in a version that is too old to be served.'],
-  ['receivedBytes', 'received_bytes_total', 'Bytes received from clients.'],
-  ['sentBytes', 'sent_bytes_total', 'Bytes sent to clients.'],
-  [
-    'sendfileBytes',
-    'sendfile_bytes_total',
-    'Bytes sent to clients straight from segment files, with sendfile (zero-copy).',
-  ],
+  ['clientReceivedBytes', 'received_bytes_total', 'Bytes received from clients, without replication.'],
+  ['clientSentBytes', 'sent_bytes_total', 'Bytes sent to clients, without replication.'],
+  ['consumedBytes', 'consumed_bytes_total', 'Bytes of batches sent to consumers.'],
+  ['replicationSentBytes', 'replication_sent_bytes_total', 'Bytes of batches sent to followers.'],
+  ['replicationReceivedBytes', 'replication_received_bytes_total', 'Bytes of batches fetched from leaders.'],
+  ['sendfileBytes', 'sendfile_bytes_total', 'Bytes sent with sendfile (zero-copy), also to followers.'],
   [
     'coldReads',
     'cold_reads_total',

@@ -9,7 +9,7 @@ import { List } from '../../../base/lib/list.ts'
 import { Pool } from '../../../base/lib/pool.ts'
 import { forEachAborted, releaseSlices } from '../../../base/memory/slices.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { COUNTER, type TotalCounters } from '../../../base/observe/counters.ts'
+import { COUNTER, type Counters, type TotalCounters } from '../../../base/observe/counters.ts'
 import type { BrokersImage } from '../../../cluster/metadata/brokers.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
@@ -48,6 +48,7 @@ const COMING_WAIT_MS = 20
 export class Fetches implements FetchContext, ImageListener {
   readonly #options: FetchesOptions
   readonly routes: Routes
+  readonly counters: Counters
   readonly brokers: BrokersImage
   readonly sessions: FetchSessions
   readonly nodeId: number
@@ -74,6 +75,7 @@ export class Fetches implements FetchContext, ImageListener {
   constructor(options: FetchesOptions) {
     this.#options = options
     this.routes = options.routes
+    this.counters = options.counters
     this.brokers = options.brokers
     this.sessions = options.sessions
     this.nodeId = options.nodeId

@@ -126,6 +126,7 @@ export class PartitionResponses {
       return
     }
     this.#options.throttles.onReceived(log.identity, recordsLength)
+    this.#options.counters.add(COUNTER.replicationReceivedBytes, recordsLength)
     const hasRoom = !partition.isRequestedWithoutRoom && this.#options.hasRoom(partition)
     const isBehind = hasRoom && highWatermark > requestedOffset
     if (isBehind && log.tier !== null && partition.takeTierCheck(this.#options.nowMs())) {

@@ -64,7 +64,7 @@ export class Acquirer {
 
   /** Returns null if nothing was acquired. */
   acquire(acquisition: Acquisition, source: AcquireSource, room: Room): AcquiredPart | null {
-    const { tables, shardIndex } = this.#options
+    const { tables, shardIndex, counters } = this.#options
     const { handle, cursor, settings, limit } = source
     const opens = settings.isOrderedByKey || settings.delayMsMax > 0 || cursor.hasGaps
     const rowsMax = Math.min(ROWS_MAX, room.rowsMax)
@@ -102,6 +102,7 @@ export class Acquirer {
     }
     const { acquired, count: recordCount } = acquisition
     const { offset: tableOffset, count: rows, byteLength } = tables
+    counters.add(COUNTER.consumedBytes, byteLength)
     return {
       handle,
       error: ErrorCode.None,
