@@ -10,6 +10,7 @@ import { clockMetrics } from '../../src/server/broker/http/clock-metrics.ts'
 import { linkMetrics } from '../../src/server/broker/http/link-metrics.ts'
 import { quorumMetrics } from '../../src/server/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/server/broker/http/security-metrics.ts'
+import { brokerRecord, partitionRecord, topicRecord } from '../../test/cluster/metadata/records.ts'
 import { STATE, shardWith, stage, stagedFeatures } from '../../test/server/broker/staged-metrics.ts'
 import { code, sections } from './markdown.ts'
 
@@ -20,9 +21,10 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
     'Requests and traffic',
     /^millrace_(request|too_old|connections|consumed|received|sent|sendfile|appended|misplaced|relayed|fetch|cold)/,
   ],
+  ['Topics', /^millrace_topic/],
   [
     'Partitions and replication',
-    /^millrace_(topics|partition|moving|under|offline|replica|isr|dropped_records|link|wrong_clock|throttled)/,
+    /^millrace_(partition|moving|under|offline|replica|isr|dropped_records|link|wrong_clock|throttled)/,
   ],
   ['Consumer groups and transactions', /^millrace_(group|open_transaction|transaction)/],
   ['Share groups', /^millrace_share_/],
@@ -100,7 +102,10 @@ function stagedFamilies(): Promise<Family[]> {
     linkMetrics(1, [{ to: 2, role: 'broker', address: '', error: '', failingMs: 0 }]),
     clockMetrics(1, new MetadataImage(), -1),
   ]
+  const image = new MetadataImage()
+  image.apply({ offset: 1, epoch: 1, records: [brokerRecord(1), topicRecord('orders', 1), partitionRecord(1, 0)] })
   const { metrics, histograms, errors } = stage({
+    image,
     shards: [shard],
     // A help text quotes this value of a real node.
     stateTimeoutMs: 2000,

@@ -43,6 +43,13 @@ inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0' }, (broker, shards) => {
     expect(sampled(text, 'millrace_shard_up')).toBe(shards)
     expect(sampled(text, 'millrace_offline_partitions')).toBe(0)
     expect(sampled(text, 'millrace_received_bytes_total')).toBeGreaterThan(8 * batch.length)
+    expect(sampled(text, 'millrace_sent_bytes_total')).toBeGreaterThan(8 * batch.length)
+    const ofTopic = (scrape: string) =>
+      ['appended_records_total', 'appended_bytes_total', 'consumed_bytes_total', 'size_bytes'].map((name) =>
+        sampled(scrape, `millrace_topic_${name}{topic="measured"}`),
+      )
+    expect(ofTopic(before)).toEqual([0, 0, 0, 0])
+    expect(ofTopic(text)).toEqual([24, 8 * batch.length, 8 * batch.length, 8 * batch.length])
     client.close()
   })
 

@@ -120,6 +120,8 @@ export const LIMITS = {
   groupLagsMax: 2048,
   /** The number of pairs of a group and a topic whose summed lag the metrics show, with one series each. */
   groupLagSumsMax: 10_000,
+  /** The number of topics that the metrics show, with five series each. */
+  topicsShownMax: 1000,
   /** The number of partitions whose offsets the metrics show, with three series each. */
   partitionOffsetsMax: 1024,
   /**

@@ -6,7 +6,7 @@ import type { FetchableTopicResponse, FetchResponse } from '../../base/wire/gene
 import type { BrokersImage } from '../../cluster/metadata/brokers.ts'
 import { partitionOf } from '../../cluster/metadata/topics.ts'
 import { TXN_COMMITTED } from '../../storage/log/read/commit-limit.ts'
-import type { Routes } from '../../storage/shard-storage/routes.ts'
+import { type Routes, trafficOf } from '../../storage/shard-storage/routes.ts'
 import { setCurrentLeader } from './current-leader.ts'
 import type { FetchPart } from './fetch-part.ts'
 import type { FetchParts } from './fetch-parts.ts'
@@ -46,7 +46,11 @@ export function fillResponse(response: FetchResponse, parts: FetchParts, context
 /** Bytes are counted as they leave and not as they are read, because a fetch that waits reads them again. */
 export function countResponse(parts: FetchParts, isReplication: boolean, { counters }: ResponseContext): void {
   let bytes = 0
-  for (let i = 0; i < parts.count; i++) bytes += parts.at(i).byteLength
+  for (let i = 0; i < parts.count; i++) {
+    const { byteLength, route } = parts.at(i)
+    bytes += byteLength
+    if (byteLength > 0 && !isReplication) trafficOf(route!.topic).outBytes += byteLength
+  }
   counters.add(isReplication ? COUNTER.replicationSentBytes : COUNTER.consumedBytes, bytes)
 }
 

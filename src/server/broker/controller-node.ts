@@ -171,6 +171,7 @@ class ControllerNode implements RunningNode {
       plane,
       balancer: listeners.balancer,
       shards: () => [],
+      topicTraffic: async () => [],
       shared: { shards: 0, counters: this.#countersMemory, histograms: createHistogramsMemory(0), errors: errorCounts },
       ownRoute: null,
       failingLinks: () => [],

@@ -555,6 +555,7 @@ export class LocalBroker implements EngineBroker {
       failingLinks: () => this.#membership.links?.failing ?? [],
       ownRoute: this.#hasListeners ? route : null,
       shards: () => this.#shards.all,
+      topicTraffic: () => this.#shards.topicTraffic(),
       shared: this.shared,
       counters: this.#counters,
       failure: () => this.#failure,

@@ -3,6 +3,7 @@
 import type { FailingLink } from '../../base/model/health/links.ts'
 import type { Counters } from '../../base/observe/counters.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
+import type { Traffic } from '../shard/reports/topic-usage.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
 import type { BalanceDriver } from './control/balance-driver.ts'
 import type { ControlPlane } from './control/control-plane.ts'
@@ -38,6 +39,8 @@ export interface ServingNode {
   readonly failingLinks: () => readonly FailingLink[]
   /** Returns the shards that run at this moment. */
   readonly shards: () => readonly ShardHandle[]
+  /** See `NodeTraffic.collect`. */
+  readonly topicTraffic: () => Promise<readonly Traffic[]>
   readonly shared: Pick<SharedMemory, 'shards' | 'counters' | 'histograms' | 'errors'>
   /** The counters of each shard that the node may have, then those of the control thread. */
   readonly counters: readonly Counters[]

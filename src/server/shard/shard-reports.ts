@@ -27,6 +27,7 @@ import { LagScrapes, type ScrapedLags } from './reports/lag-scrapes.ts'
 import { type Found, LeaderOffsets } from './reports/leader-offsets.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-offsets.ts'
+import { topicSizes } from './reports/topic-usage.ts'
 import type { ShardCore } from './shard-core.ts'
 import type { ShareGroups } from './share/share-groups.ts'
 import type { HeldPartition } from './transactions/hanging-transactions.ts'
@@ -111,6 +112,10 @@ export class ShardReports {
 
   logSizes(): LogSize[] {
     return logSizes(this.#options.logs.manager.summaries())
+  }
+
+  topicSizes(): Promise<Map<string, number>> {
+    return topicSizes(this.#options.logs.manager.summaries())
   }
 
   /** Reports at most `countMax` partitions. */

@@ -32,6 +32,7 @@ import { SEGMENT_GAP_MAX, type Segment } from './segment/segment.ts'
 import { type RollSource, SegmentList } from './segment/segment-list.ts'
 import { Tail } from './tail.ts'
 import type { Retained } from './tier-state.ts'
+import { UNCOUNTED } from './topic-traffic.ts'
 import { WaitingBatches } from './waiting-batches.ts'
 
 type Batch = AppendedBatch<PartitionLog>
@@ -64,6 +65,8 @@ export class PartitionLog extends LogGaps {
   /** The bytes that were appended, and that consumers have read. The balancer's report resets them. */
   inBytes = 0
   outBytes = 0
+  /** All logs of the topic on this shard share it. */
+  traffic = UNCOUNTED
   /** The records that are kept for slow groups. Null if the topic waits for none. */
   retentionHold: RetentionHold | null = null
   /** An ordinary topic has none. */

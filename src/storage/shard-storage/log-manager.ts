@@ -33,7 +33,7 @@ import type { OffsetChange } from './disk/offset-checkpoint.ts'
 import { maySleep, type SleepingLogs } from './recovery/sleeping-logs.ts'
 import { LogRemovals } from './removal/log-removals.ts'
 import { ReplicaRoles, type ReplicaRolesOptions } from './replica-roles.ts'
-import { type PartitionRoute, routesOf } from './routes.ts'
+import { type PartitionRoute, routesOf, trafficOf } from './routes.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 import type { DirectWrites } from './write/direct-writes.ts'
 import type { Drainer } from './write/drainer.ts'
@@ -321,6 +321,7 @@ export class LogManager implements ImageListener {
     const { config, policies } = this.#rulesOf(image.name)
     const log = new PartitionLog(this.identityOf(route), idWords, config, state, rolls, rows)
     log.policies = policies
+    log.traffic = trafficOf(route.topic)
     this.#roles.onOpened(log, image.partitions[route.partition]!, highWatermark)
     route.log = log
     this.#logs.add(log)

@@ -9,6 +9,7 @@ import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { type Uuid, uuidToWords } from '../../base/model/uuid.ts'
 import type { PartitionImage, TopicImage } from '../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
+import { TopicTraffic } from '../log/topic-traffic.ts'
 import { directoryOfShard, type NewPartition, Placement, type PlacementCopy, type ShardSet } from './placement.ts'
 
 /**
@@ -46,6 +47,8 @@ export interface TopicRoute {
   readonly partitions: (PartitionRoute | undefined)[]
   /** Clients may read an internal topic, but not write to it. */
   readonly isInternal: boolean
+  /** It is null until this shard uses the topic: see `trafficOf`. */
+  traffic: TopicTraffic | null
 }
 
 /** The table as plain data. The arrays of a topic are indexed by partition. */
@@ -169,6 +172,7 @@ export class Routes {
       idWords: uuidToWords(image.topicId),
       partitions: [],
       isInternal: isInternalTopic(image.name),
+      traffic: null,
     }
     this.#byName.set(image.name, topic)
     this.#byId.set(image.topicId, topic)
@@ -301,6 +305,11 @@ export class Routes {
 /** Returns the routes that the topic has. */
 export function routesOf(topic: TopicRoute | undefined): PartitionRoute[] {
   return topic?.partitions.filter((route) => route !== undefined) ?? []
+}
+
+export function trafficOf(topic: TopicRoute): TopicTraffic {
+  topic.traffic ??= new TopicTraffic()
+  return topic.traffic
 }
 
 function asNew({ topic, partition, isPreferred }: PartitionRoute): NewPartition {

@@ -21,6 +21,7 @@ import type { FetchPart } from '../../../src/server/api/fetch-part.ts'
 import { FetchSessions } from '../../../src/server/api/fetch-sessions.ts'
 import { Gate } from '../../../src/server/api/gate.ts'
 import type { PartitionWatcher } from '../../../src/server/api/partition-watcher.ts'
+import { takeTraffic } from '../../../src/server/shard/reports/topic-usage.ts'
 import { Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { brokerRecord, partitionChange, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
 import { seededRandom } from '../../kit/random.ts'
@@ -878,22 +879,23 @@ describe('the counted bytes', () => {
   const counted = () => ({
     consumed: world.counters.get(COUNTER.consumedBytes),
     replicated: world.counters.get(COUNTER.replicationSentBytes),
+    byTopic: takeTraffic(world.routes.topics()).map(({ topic, outBytes }) => `${topic} ${outBytes}`),
   })
 
   test('are those of the response, however often a waiting fetch has read them', () => {
     world.at('t1', 0).bytes = 100
     const { response } = begin(world, { topics: BOTH, minBytes: 600, maxWaitMs: 500 })
     world.grow('t1', 0, 200)
-    expect(counted()).toEqual({ consumed: 0, replicated: 0 })
+    expect(counted()).toEqual({ consumed: 0, replicated: 0, byTopic: [] })
     world.grow('t2', 2, 400)
     expect(response()!.parts).toEqual(['t1-0 300', 't1-1 0', 't2-2 400'])
-    expect(counted()).toEqual({ consumed: 700, replicated: 0 })
+    expect(counted()).toEqual({ consumed: 700, replicated: 0, byTopic: ['t1 300', 't2 400'] })
   })
 
   test('of a follower are no consumption', () => {
     world.at('t1', 0).bytes = 100
     expect(send(world, { topics: { t1: { 0: 0 } }, replicaId: 2 }).parts).toEqual(['t1-0 100'])
-    expect(counted()).toEqual({ consumed: 0, replicated: 100 })
+    expect(counted()).toEqual({ consumed: 0, replicated: 100, byTopic: [] })
   })
 })
 

@@ -1,8 +1,10 @@
 // The metrics and the health check of a mock broker.
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { COUNTER } from '../../../src/base/observe/counters.ts'
 import { counter, render } from '../../../src/base/observe/prometheus.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { NodeTraffic } from '../../../src/server/broker/threads/node-traffic.ts'
+import type { Traffic } from '../../../src/server/shard/reports/topic-usage.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
 import { late, NO_LAGS, shardWith, stage } from './staged-metrics.ts'
 
@@ -210,4 +212,83 @@ test('offline, under-min-ISR and under-replicated partitions are counted', async
   expect(linesOf(text, 'millrace_under_replicated_partitions ')).toEqual(['millrace_under_replicated_partitions 3'])
   expect(linesOf(text, 'millrace_moving_partitions ')).toEqual(['millrace_moving_partitions 1'])
   expect(linesOf(text, 'millrace_under_min_isr_partitions ')).toEqual(['millrace_under_min_isr_partitions 2'])
+})
+
+const written = (topic: string, inBytes: number): Traffic => ({ topic, inBytes, inRecords: 1, outBytes: 0 })
+
+describe('the series of topics', () => {
+  const image = new MetadataImage()
+  const records = ['a', 'b', 'c', 'd', 'e', 'f', 'elsewhere'].flatMap((name, i) => [
+    topicRecord(name, i + 1),
+    partitionRecord(i + 1, 0, { replicas: [name === 'elsewhere' ? 2 : 1] }),
+  ])
+  image.apply({ offset: 10, epoch: 1, records: [brokerRecord(1), brokerRecord(2), ...records] })
+  const sized = (sizes: Record<string, number>) => shardWith({ topicSizes: async () => new Map(Object.entries(sizes)) })
+  const topicTraffic = async () => [written('f', 30), written('e', 20), written('d', 10)]
+
+  test('keep the busiest, and the largest by their size on all shards', async () => {
+    const shards = [sized({ a: 50, b: 40, f: 1 }), sized({ b: 40, c: 60, d: 2 })]
+    const text = await stage({ image, shards, topicTraffic, topicsShownMax: 4 }).metrics.text()
+    expect(linesOf(text, 'millrace_topic_size_bytes')).toEqual([
+      'millrace_topic_size_bytes{topic="e"} 0',
+      'millrace_topic_size_bytes{topic="f"} 1',
+      'millrace_topic_size_bytes{topic="b"} 80',
+      'millrace_topic_size_bytes{topic="c"} 60',
+    ])
+    expect(linesOf(text, 'millrace_topic_appended_bytes_total').map((line) => line.split('"').slice(1))).toEqual([
+      ['e', '} 20'],
+      ['f', '} 30'],
+      ['b', '} 0'],
+      ['c', '} 0'],
+    ])
+    expect(linesOf(text, 'millrace_topics_left_out')).toEqual(['millrace_topics_left_out 2'])
+  })
+
+  test('have no size while a shard does not respond', async () => {
+    const text = await stage({ image, shards: [sized({ f: 1 }), late], topicTraffic }).metrics.text()
+    expect(linesOf(text, 'millrace_topic_size_bytes')).toEqual([])
+    expect(text).toContain('millrace_topic_appended_bytes_total{topic="f"} 30\n')
+  })
+})
+
+describe("a node's traffic", () => {
+  /** The shard responds to each call when the test says so. */
+  function play() {
+    const calls: ((taken: readonly Traffic[]) => void)[] = []
+    const shard = { call: { takeTraffic: () => new Promise<readonly Traffic[]>((resolve) => calls.push(resolve)) } }
+    const world = { nowMs: 0, deleted: '' }
+    const traffic = new NodeTraffic({
+      clock: { nowMs: () => world.nowMs },
+      shards: () => [shard],
+      hasTopic: (name) => name !== world.deleted,
+    })
+    const collect = async (afterMs: number, ...taken: Traffic[]) => {
+      world.nowMs += afterMs
+      const totals = traffic.collect()
+      calls.shift()!(taken)
+      return (await totals).map(({ topic, inBytes }) => `${topic} ${inBytes}`)
+    }
+    return { traffic, calls, world, collect }
+  }
+
+  test('has the part of a late shard once, and that of an ended one, until the topic is deleted', async () => {
+    const { traffic, calls, world, collect } = play()
+    expect(await collect(1000, written('a', 10))).toEqual(['a 10'])
+    expect(await traffic.collect(0)).toMatchObject([{ topic: 'a', inBytes: 10 }])
+    expect(await traffic.collect(0)).toMatchObject([{ topic: 'a', inBytes: 10 }])
+    expect(calls).toHaveLength(1)
+    expect(await collect(1000, written('a', 5))).toEqual(['a 15'])
+    traffic.onShardEnded([written('a', 100), written('b', 1)])
+    expect(await collect(1000)).toEqual(['a 115', 'b 1'])
+    world.deleted = 'a'
+    expect(await collect(1000)).toEqual(['b 1'])
+  })
+
+  test('ranks a topic that is busy now before one that has had more in a day', async () => {
+    const { collect } = play()
+    expect(await collect(86_400_000, written('old', 1e9))).toEqual(['old 1000000000'])
+    expect(await collect(15_000, written('new', 1e6))).toEqual(['old 1000000000', 'new 1000000'])
+    expect(await collect(15_000, written('new', 9e6))).toEqual(['new 10000000', 'old 1000000000'])
+    expect(await collect(15_000)).toEqual(['new 10000000', 'old 1000000000'])
+  })
 })

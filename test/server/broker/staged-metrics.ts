@@ -50,6 +50,7 @@ export function shardWith(reports: Partial<Shard>): Shard {
     groupLags: () => Promise.resolve(NO_LAGS),
     partitionOffsets: () => Promise.resolve(NO_OFFSETS),
     clientMetrics: () => Promise.resolve({ series: [], dropped: 0 }),
+    topicSizes: () => Promise.resolve(new Map()),
     ...reports,
   }
 }
@@ -59,6 +60,7 @@ export const late: Shard = {
   groupLags: () => never,
   partitionOffsets: () => never,
   clientMetrics: () => never,
+  topicSizes: () => never,
 }
 
 /** A hole among the shards is one that does not run. */
@@ -72,6 +74,9 @@ export function stage({ shards = [shardWith({})], ...options }: StageOptions = {
   const controlErrors = new ErrorCounts(errorsMemory, 1)
   const metrics = new BrokerMetrics({
     image: new MetadataImage(),
+    nodeId: 1,
+    topicTraffic: async () => [],
+    topicsShownMax: 4,
     shards: () => shards.flatMap((shared, index) => ({ index, shared })),
     groupLagsMax: 3,
     groupLagSumsMax: 3,

@@ -15,9 +15,9 @@ import { HISTOGRAM, type Histograms, stagesOf, sumOf } from '../../../base/obser
 import { buildInfo, processMetrics } from '../../../base/observe/process-metrics.ts'
 import { counter, type Family, gauge, histogram, render } from '../../../base/observe/prometheus.ts'
 import { apis } from '../../../base/wire/generated/apis.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../../shard/reports/partition-offsets.ts'
 import type { ShardState } from '../../shard/reports/shard-state.ts'
+import type { Traffic } from '../../shard/reports/topic-usage.ts'
 import type { FeatureService } from '../control-feature.ts'
 import type { ShardApi } from '../threads/thread-apis.ts'
 import { clientMetrics } from './client-metrics.ts'
@@ -25,15 +25,17 @@ import { lagMetrics } from './lag-metrics.ts'
 import { partitionMetrics } from './partition-metrics.ts'
 import { queueMetrics } from './queue-metrics.ts'
 import type { QuorumMetrics } from './quorum-metrics.ts'
+import { type TopicMetricsOptions, topicMetrics } from './topic-metrics.ts'
 
 /** `failure` is null while the directory is online. */
 type LogDirectory = { readonly path: string; readonly failure: Error | null }
-type Shard = Pick<Calls<ShardApi>, 'state' | 'groupLags' | 'clientMetrics' | 'partitionOffsets'>
+type Shard = Pick<Calls<ShardApi>, 'state' | 'groupLags' | 'clientMetrics' | 'partitionOffsets' | 'topicSizes'>
 
-export interface BrokerMetricsOptions {
-  readonly image: MetadataImage
+export interface BrokerMetricsOptions extends TopicMetricsOptions {
   /** Returns the shards that run at this moment. */
   readonly shards: () => readonly { readonly index: number; readonly shared: Shard }[]
+  /** See `NodeTraffic.collect`. */
+  readonly topicTraffic: () => Promise<readonly Traffic[]>
   /** The counters and histograms of each shard that the node may have. */
   readonly counters: readonly Counters[]
   readonly histograms: readonly Histograms[]
@@ -197,12 +199,14 @@ export class BrokerMetrics {
 
   /** Returns every family, including those that have no samples now. */
   async families(): Promise<Family[]> {
-    const [standardProcessMetrics, states, lags, offsets, ofClients] = await Promise.all([
+    const [standardProcessMetrics, states, lags, offsets, ofClients, sizes, traffic] = await Promise.all([
       processMetrics(),
       this.#collect((shard) => shard.state()),
       this.#collectWhole((shard) => shard.groupLags()),
       this.#collectWhole((shard) => shard.partitionOffsets()),
       this.#collect((shard) => shard.clientMetrics()),
+      this.#collectWhole((shard) => shard.topicSizes()),
+      this.#options.topicTraffic(),
     ])
     const { image, minIsrOf } = this.#options
     const quorum = this.#options.quorum?.()
@@ -214,6 +218,7 @@ export class BrokerMetrics {
       this.#directories(),
       queueMetrics(states.flatMap((state) => state?.queueNotices ?? [])),
       ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
+      ...topicMetrics(traffic, sizes, this.#options),
       ...(quorum?.families ?? []),
       ...(this.#options.security?.() ?? []),
       ...(await this.#ofFeatures(states)),

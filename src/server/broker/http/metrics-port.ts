@@ -100,7 +100,9 @@ function metricsOf(
   ]
   return new BrokerMetrics({
     image: plane.image,
+    nodeId: settings['node.id'],
     shards,
+    topicTraffic: node.topicTraffic,
     counters: counters.slice(0, shared.shards),
     histograms: Array.from({ length: shared.shards }, (_, shard) => new Histograms(histograms, shard)),
     errors: Array.from({ length: shared.shards + 1 }, (_, thread) => new ErrorCounts(errors, thread)),
@@ -115,6 +117,7 @@ function metricsOf(
     security: () =>
       securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),
     features,
+    topicsShownMax: LIMITS.topicsShownMax,
     groupLagsMax: LIMITS.groupLagsMax,
     groupLagSumsMax: LIMITS.groupLagSumsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,

@@ -29,12 +29,14 @@ import type { RequestFaults } from '../../net/requests.ts'
 import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import { type ClosedLogs, divideDrains, drainsMaxOf } from '../../shard/reports/closed-logs.ts'
 import type { ShardTraffic } from '../../shard/reports/led-traffic.ts'
+import type { Traffic } from '../../shard/reports/topic-usage.ts'
 import type { CallingThread } from '../calling-thread.ts'
 import type { NodeLogLevel } from '../log-level.ts'
 import { NodeScaling } from '../scaling/node-scaling.ts'
 import type { ShardScaler } from '../scaling/shard-scaler.ts'
 import { AppliedMetadata } from './applied-metadata.ts'
 import { surveyLastRun } from './last-run-survey.ts'
+import { NodeTraffic } from './node-traffic.ts'
 import { RunningShards } from './running-shards.ts'
 import { callingThread, type ShardHandle, type ShardThread, workerThread } from './shard-handle.ts'
 import { type RunParts, ShardLauncher, type ShardsHost } from './shard-launcher.ts'
@@ -85,11 +87,12 @@ export class BrokerShards {
   readonly #options: BrokerShardsOptions
   /** The workers that wait for `start`, by the number of their shard. Empty if the shard runs on this thread. */
   #workers: ShardThread[] = []
-  /** These four are null before `start`. */
+  /** These five are null before `start`. */
   #launcher: ShardLauncher | null = null
   #running: RunningShards | null = null
   #scaling: NodeScaling | null = null
   #feed: ShardFeed | null = null
+  #traffic: NodeTraffic | null = null
 
   constructor(options: BrokerShardsOptions) {
     this.#options = options
@@ -182,6 +185,11 @@ export class BrokerShards {
   /** Resolves to one list for each shard. */
   logSizes(): Promise<(readonly LogSize[])[]> {
     return Promise.all(this.all.map((shard) => shard.shared.logSizes()))
+  }
+
+  /** See `NodeTraffic.collect`. */
+  async topicTraffic(): Promise<Traffic[]> {
+    return this.#traffic?.collect() ?? []
   }
 
   ledTraffic(): Promise<ShardTraffic[]> {
@@ -280,9 +288,15 @@ export class BrokerShards {
       onShardDisk,
       onVacated,
     })
+    this.#traffic = new NodeTraffic({
+      clock: parts.env.clock,
+      shards: () => this.all,
+      hasTopic: (name) => plane.image.topics.byName(name) !== undefined,
+    })
     const running = new RunningShards({
       ...parts,
       launcher,
+      traffic: this.#traffic,
       onJoined: onShardBegun,
       onEnded: (shardIndex) => onShardDisk(shardIndex, false),
       onShards: (shards) => scaling.onShards(shards),

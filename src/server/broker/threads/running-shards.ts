@@ -17,6 +17,7 @@ import type { SharedMemory } from '../../shard/shared-memory.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import type { ShardThreads } from '../scaling/shard-scaler.ts'
 import type { AppliedMetadata } from './applied-metadata.ts'
+import type { NodeTraffic } from './node-traffic.ts'
 import { type ShardHandle, workerThread } from './shard-handle.ts'
 import type { ShardLauncher } from './shard-launcher.ts'
 import type { ShardApi } from './thread-apis.ts'
@@ -33,6 +34,7 @@ export interface RunningShardsOptions {
   readonly directories: DataDirectories
   readonly launcher: ShardLauncher
   readonly applied: AppliedMetadata
+  readonly traffic: NodeTraffic
   /** The shard has its first image, and serves nobody yet. */
   readonly onJoined: (shard: ShardHandle) => void
   readonly onEnded: (shardIndex: number) => void
@@ -138,7 +140,7 @@ export class RunningShards implements ShardThreads {
   async end(index: number): Promise<void> {
     const shard = this.at(index)
     while (!shard.isIdle) await this.sleep(IDLE_POLL_MS)
-    await shard.retire()
+    this.#options.traffic.onShardEnded(await shard.retire())
     await this.#cleanUp(index)
     this.#options.onEnded(index)
   }

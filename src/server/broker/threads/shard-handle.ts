@@ -14,6 +14,7 @@ import { COUNTER, Counters } from '../../../base/observe/counters.ts'
 import type { ChangingShard } from '../../shard/changes/changing-shard.ts'
 import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
+import type { Traffic } from '../../shard/reports/topic-usage.ts'
 import { helperThreadsOf, type SharedMemory } from '../../shard/shared-memory.ts'
 import type { BalancedShard } from '../scaling/shard-balancer.ts'
 import { featureCalls } from './feature-calls.ts'
@@ -200,11 +201,13 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Ba
     await this.#ended
   }
 
-  /** Ends a shard that nothing uses, and has it remove its checkpoints. */
-  async retire(): Promise<void> {
-    if (!this.#failures.isNeeded) return this.abandon()
+  /** Ends a shard that nothing uses, and has it remove its checkpoints. Resolves to its last traffic. */
+  async retire(): Promise<readonly Traffic[]> {
+    if (!this.#failures.isNeeded) return this.abandon().then(() => [])
+    const traffic = await this.call.takeTraffic()
     await this.call.retire()
     await this.end()
+    return traffic
   }
 
   /** Like `terminate`, but the thread first closes its files, and lets its fsyncs end. */

@@ -37,6 +37,7 @@ import { BackgroundPool } from '../../shard/background-pool.ts'
 import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
 import { ledTraffic } from '../../shard/reports/led-traffic.ts'
+import { takeTraffic } from '../../shard/reports/topic-usage.ts'
 import { Shard } from '../../shard/shard.ts'
 import { helperThreadsOf } from '../../shard/shared-memory.ts'
 import { threadSecurity } from '../security/thread-security.ts'
@@ -261,6 +262,8 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       groupLags: () => shard.betweenMoves(() => shard.reports.groupLags(LIMITS)),
       clientMetrics: () => shard.telemetry.report(),
       partitionOffsets: () => shard.betweenMoves(() => shard.reports.partitionOffsets(LIMITS.partitionOffsetsMax)),
+      topicSizes: () => shard.betweenMoves(() => shard.reports.topicSizes()),
+      takeTraffic: () => takeTraffic(shard.routes.topics()),
       connections: () => loop.connections.list(),
       ledTraffic: () => ledTraffic(shard.logs.manager.logs, shard.logs.tier, shard.image, settings['node.id']),
       probe: (brokerId, clusterId) => shard.replication!.peers.probe(brokerId, clusterId),

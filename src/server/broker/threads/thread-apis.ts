@@ -38,6 +38,7 @@ import type { ScrapedLags } from '../../shard/reports/lag-scrapes.ts'
 import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
 import type { AllPartitionOffsets } from '../../shard/reports/partition-offsets.ts'
 import type { ShardState } from '../../shard/reports/shard-state.ts'
+import type { Traffic } from '../../shard/reports/topic-usage.ts'
 import type { SharedMemory } from '../../shard/shared-memory.ts'
 import type { NodeTls } from '../security/certificates.ts'
 import type { CallFeature } from './feature-calls.ts'
@@ -107,6 +108,9 @@ export interface ShardApi {
   groupLags(): Promise<ScrapedLags>
   clientMetrics(): ClientMetrics
   partitionOffsets(): Promise<AllPartitionOffsets>
+  topicSizes(): Promise<ReadonlyMap<string, number>>
+  /** It has the traffic since the last call, so each result must reach `NodeTraffic` exactly once. */
+  takeTraffic(): readonly Traffic[]
   connections(): ConnectionList
   /** It has the traffic since the last call. */
   ledTraffic(): Promise<LedTraffic>

@@ -437,11 +437,12 @@ export class Appends {
     this.timeouts.add(log)
   }
 
-  #count({ call, fromShard }: Append, { arena, length }: Batch, records: number): void {
+  #count({ call, fromShard, log }: Append, { arena, length }: Batch, records: number): void {
     const { counters } = this.#options
     counters.add(COUNTER.appendedBatches, 1)
     counters.add(COUNTER.appendedRecords, records)
     counters.add(COUNTER.appendedBytes, length)
+    log!.traffic.onAppended(length, records)
     if (call !== null) return
     counters.add(COUNTER.peerAppendedBytes, length)
     if (arena === fromShard) counters.add(COUNTER.peerBorrowedBytes, length)

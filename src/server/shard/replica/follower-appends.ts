@@ -186,6 +186,8 @@ export class FollowerAppends {
     batch.nextOffset = baseOffset + offsets
     const changesEpoch = leaderEpoch !== log.leaderEpochs.latest()
     log.appendAsIs(batch, recordCount, leaderEpoch)
+    // A leader gets here with the batches of a mirror, which take the place of its producers.
+    if (log.partition.isLeader) log.traffic.onAppended(length, recordCount)
     if (changesEpoch) this.#options.onEpoch(log)
     if (batchIsTransactional(arena.view, batch.offset)) log.trackTransaction(arena.bytes, arena.view, batch.offset)
     if (batchProducerId(arena.view, batch.offset) >= 0) {

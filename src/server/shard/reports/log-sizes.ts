@@ -6,10 +6,14 @@ import type { LogSize } from '../../api/define-api.ts'
 /** Closed logs are left out. */
 export function logSizes(logs: Iterable<LogSummary>): LogSize[] {
   const sizes: LogSize[] = []
-  for (const { identity, segments, isClosed } of logs) {
-    const { topic, partition } = identity
-    const bytes = segments.reduce((sum, { appendedBytes }) => sum + appendedBytes, 0)
-    if (!isClosed) sizes.push({ topic, partition, bytes })
+  for (const log of logs) {
+    const { topic, partition } = log.identity
+    if (!log.isClosed) sizes.push({ topic, partition, bytes: sizeOf(log) })
   }
   return sizes
+}
+
+/** The size includes the batches that are not drained yet, and none that only the tier has. */
+export function sizeOf({ segments }: LogSummary): number {
+  return segments.reduce((sum, { appendedBytes }) => sum + appendedBytes, 0)
 }

@@ -7,6 +7,7 @@ import type { Pieces } from '../../../base/memory/pieces.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import type { Acquisition } from '../../../groups/share/acquisition.ts'
+import { trafficOf } from '../../../storage/shard-storage/routes.ts'
 import { type AcquiredPart, failedPart, type Room } from '../../api/share/contract.ts'
 import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
 import type { ShardCore } from '../shard-core.ts'
@@ -29,7 +30,7 @@ const WALKED_SHARE = 1 / 16
 export interface AcquirerOptions
   extends Pick<
     ShardCore,
-    'shardIndex' | 'clock' | 'time' | 'random' | 'keySeed' | 'arena' | 'crc32c' | 'tables' | 'counters'
+    'shardIndex' | 'clock' | 'time' | 'random' | 'keySeed' | 'arena' | 'crc32c' | 'tables' | 'counters' | 'routes'
   > {
   /** The memory for thinned batches. */
   pieces: Pieces
@@ -64,7 +65,7 @@ export class Acquirer {
 
   /** Returns null if nothing was acquired. */
   acquire(acquisition: Acquisition, source: AcquireSource, room: Room): AcquiredPart | null {
-    const { tables, shardIndex, counters } = this.#options
+    const { tables, shardIndex } = this.#options
     const { handle, cursor, settings, limit } = source
     const opens = settings.isOrderedByKey || settings.delayMsMax > 0 || cursor.hasGaps
     const rowsMax = Math.min(ROWS_MAX, room.rowsMax)
@@ -102,7 +103,7 @@ export class Acquirer {
     }
     const { acquired, count: recordCount } = acquisition
     const { offset: tableOffset, count: rows, byteLength } = tables
-    counters.add(COUNTER.consumedBytes, byteLength)
+    this.#count(handle, byteLength)
     return {
       handle,
       error: ErrorCode.None,
@@ -113,6 +114,13 @@ export class Acquirer {
       rows,
       byteLength,
     }
+  }
+
+  #count(handle: number, bytes: number): void {
+    const { counters, routes } = this.#options
+    const route = routes.byHandle(handle)
+    counters.add(COUNTER.consumedBytes, bytes)
+    if (route !== undefined) trafficOf(route.topic).outBytes += bytes
   }
 
   /** The wall clock is read first, so that a pause between the two readings makes a record late and never early. */
