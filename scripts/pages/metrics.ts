@@ -24,7 +24,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Topics', /^millrace_topic/],
   [
     'Partitions and replication',
-    /^millrace_(partition|moving|under|offline|replica|isr|dropped_records|link|wrong_clock|throttled)/,
+    /^millrace_(broker_|partition|moving|under|offline|replica|isr|dropped_records|link|wrong_clock|throttled)/,
   ],
   ['Consumer groups and transactions', /^millrace_(group|open_transaction|transaction)/],
   ['Share groups', /^millrace_share_/],
@@ -70,6 +70,7 @@ function stagedFamilies(): Promise<Family[]> {
       sumsLeftOut: 0,
       ageMs: 0,
     }),
+    groupSizes: async () => ({ sizes: [{ group: 'readers', memberCount: 1 }], leftOut: 0 }),
     clientMetrics: async () => ({
       series: [false, true].map((isDelta) => ({
         name: 'a',
@@ -82,7 +83,7 @@ function stagedFamilies(): Promise<Family[]> {
       dropped: 0,
     }),
     partitionOffsets: async () => ({
-      offsets: [{ ...at, durableOffset: 1, highWatermark: 1, logEndOffset: 1 }],
+      offsets: [{ ...at, durableOffset: 1, highWatermark: 1, logEndOffset: 1, logStartOffset: 0, sizeBytes: 1 }],
       lags: [{ ...at, replica: 2, records: 1, ms: 1 }],
       leftOut: 0,
     }),

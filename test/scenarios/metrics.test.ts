@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, deleteTopic, fetch as fetchFrom, produce, produceAll } from '../kit/client.ts'
-import { commit, findCoordinators } from '../kit/group-client.ts'
+import { commit, findCoordinators, join, leave } from '../kit/group-client.ts'
 import { inEveryWorld } from './worlds.ts'
 
 /** Returns the value of a series, summed over the shards. */
@@ -13,7 +13,7 @@ function sampled(text: string, series: string): number {
   return lines.reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(' ') + 1)), 0)
 }
 
-inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0' }, (broker, shards) => {
+inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0', 'group.initial.rebalance.delay.ms': 0 }, (broker, shards) => {
   const get = async (path: string, options = {}) => {
     const response = await fetch(`http://127.0.0.1:${broker().httpPort}${path}`, options)
     return { status: response.status, text: await response.text() }
@@ -112,6 +112,20 @@ inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0' }, (broker, shards) => {
     expect([lag('follower-0', 0), lag('follower-0', 2), lag('follower-1', 2)]).toEqual([1, 0, 6])
     expect(await deleteTopic(client, 'followed')).toBe(0)
     expect((await get('/metrics')).text).not.toContain('topic="followed"')
+    client.close()
+  })
+
+  test('the members of a group are counted as they come and go', async () => {
+    const client = await broker().connect()
+    const members = async () => sampled((await get('/metrics')).text, 'millrace_group_members{group="counted"}')
+    await createTopic(client, 'joined', 1)
+    await findCoordinators(client, ['counted'])
+    expect(await commit(client, 'counted', 'joined', { 0: 0 })).toEqual([0])
+    expect(await members()).toBe(0)
+    const { memberId } = await join(client, 'counted')
+    expect(await members()).toBe(1)
+    expect(await leave(client, 'counted', memberId)).toBe(ErrorCode.None)
+    expect(await members()).toBe(0)
     client.close()
   })
 

@@ -120,9 +120,11 @@ export const LIMITS = {
   groupLagsMax: 2048,
   /** The number of pairs of a group and a topic whose summed lag the metrics show, with one series each. */
   groupLagSumsMax: 10_000,
+  /** The number of groups whose members the metrics count, with one series each. */
+  groupSizesMax: 10_000,
   /** The number of topics that the metrics show, with five series each. */
   topicsShownMax: 1000,
-  /** The number of partitions whose offsets the metrics show, with three series each. */
+  /** The metrics show the offsets of this many replicas, and the ISRs of as many leaders, with five series each. */
   partitionOffsetsMax: 1024,
   /**
    * A journal has this many files until it grows, and the batches in memory never span more. Some are kept free for new

@@ -22,6 +22,7 @@ import {
   lagsAt,
   type Position,
 } from './reports/group-lags.ts'
+import { type GroupSizes, largestGroups } from './reports/group-sizes.ts'
 import { KeptForecasts } from './reports/kept-forecasts.ts'
 import { LagScrapes, type ScrapedLags } from './reports/lag-scrapes.ts'
 import { type Found, LeaderOffsets } from './reports/leader-offsets.ts'
@@ -133,6 +134,10 @@ export class ShardReports {
   /** Reports the lags of the groups that this shard coordinates. */
   groupLags(limits: GroupLagsLimits): Promise<ScrapedLags> {
     return this.#lagScrapes.scrape(() => groupLags(this.#options, limits, this.#forecasts))
+  }
+
+  groupSizes(countMax: number): GroupSizes {
+    return largestGroups([...this.#options.coordinators.sizes()], countMax)
   }
 
   endOffsets(partitions: readonly PartitionName[]): Promise<Found[]> {

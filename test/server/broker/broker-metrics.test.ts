@@ -136,6 +136,7 @@ test('consumer lag is shown for a limited number of partitions, with a count of 
     'millrace_group_lags_left_out 6',
     'millrace_group_topic_lags_left_out 0',
     'millrace_group_lags_age_seconds 0',
+    'millrace_group_members_left_out 0',
   ])
   const withLagging = stage({ shards: [shards[0]!, shards[2]!, shard([lag('d', 0, 0, 1)], 0)], groupLagsMax: 3 })
   expect(await withLagging.metrics.text()).toContain('millrace_group_lag{group="d",topic="orders",partition="0"} 1')
@@ -157,9 +158,9 @@ test('the sums of lag add up over the shards, and an unknown one is NaN', async 
   ])
 })
 
-test('durable offset, high watermark and log end offset are shown for a limited number of partitions', async () => {
+test('offsets and sizes are shown for a limited number of partitions', async () => {
   const offsets = (partition: number, durableOffset: number, highWatermark: number, logEndOffset: number) => {
-    return { topic: 'orders', partition, durableOffset, highWatermark, logEndOffset }
+    return { topic: 'orders', partition, durableOffset, highWatermark, logEndOffset, logStartOffset: 2, sizeBytes: 80 }
   }
   const shard = (all: ReturnType<typeof offsets>[], leftOut: number) =>
     shardWith({ partitionOffsets: () => Promise.resolve({ offsets: all, lags: [], leftOut }) })
@@ -172,6 +173,10 @@ test('durable offset, high watermark and log end offset are shown for a limited 
     'millrace_partition_high_watermark{topic="orders",partition="1"} 7',
     'millrace_partition_log_end_offset{topic="orders",partition="0"} 10',
     'millrace_partition_log_end_offset{topic="orders",partition="1"} 7',
+    'millrace_partition_log_start_offset{topic="orders",partition="0"} 2',
+    'millrace_partition_log_start_offset{topic="orders",partition="1"} 2',
+    'millrace_partition_size_bytes{topic="orders",partition="0"} 80',
+    'millrace_partition_size_bytes{topic="orders",partition="1"} 80',
     'millrace_partition_offsets_left_out 6',
   ])
 })
@@ -212,6 +217,55 @@ test('offline, under-min-ISR and under-replicated partitions are counted', async
   expect(linesOf(text, 'millrace_under_replicated_partitions ')).toEqual(['millrace_under_replicated_partitions 3'])
   expect(linesOf(text, 'millrace_moving_partitions ')).toEqual(['millrace_moving_partitions 1'])
   expect(linesOf(text, 'millrace_under_min_isr_partitions ')).toEqual(['millrace_under_min_isr_partitions 2'])
+})
+
+test('a broker counts the partitions that it leads, and shows the under-replicated ones first', async () => {
+  const image = new MetadataImage()
+  const partitions = [
+    { isr: [1, 2, 3] },
+    { isr: [1, 2], replicas: [2, 1, 3] },
+    { isr: [1] },
+    // These two have fewer replicas than min.insync.replicas, and need them all.
+    { isr: [1], replicas: [1] },
+    { isr: [1], addingReplicas: [2, 3] },
+    // Another broker counts these two.
+    { isr: [2], leader: 2 },
+    { isr: [2], leader: 2, replicas: [2, 3] },
+  ]
+  const records = partitions.map((each, i) => partitionRecord(1, i, { replicas: [1, 2, 3], directories: [], ...each }))
+  image.apply({ offset: 10, epoch: 1, records: [brokerRecord(1), brokerRecord(2), topicRecord('t', 1), ...records] })
+  const scrape = (nodeId: number) => stage({ image, nodeId, minIsrOf: () => 2, partitionOffsetsMax: 2 }).metrics.text()
+  const text = await scrape(1)
+  expect(linesOf(text, 'millrace_broker_')).toEqual([
+    'millrace_broker_info{id="1",address="host1:9092"} 1',
+    'millrace_broker_replicas 6',
+    'millrace_broker_leaders 5',
+    'millrace_broker_at_min_isr_partitions 3',
+    'millrace_broker_under_min_isr_partitions 1',
+    'millrace_broker_under_replicated_partitions 2',
+  ])
+  expect(linesOf(text, 'millrace_partition_').filter((line) => /isr|preferred/.test(line))).toEqual([
+    'millrace_partition_preferred_leader{topic="t",partition="1"} 2',
+    'millrace_partition_preferred_leader{topic="t",partition="2"} 1',
+    'millrace_partition_isr{topic="t",partition="1"} 2',
+    'millrace_partition_isr{topic="t",partition="2"} 1',
+    'millrace_partition_min_isr{topic="t",partition="1"} 2',
+    'millrace_partition_min_isr{topic="t",partition="2"} 2',
+  ])
+  expect(linesOf(await scrape(9), 'millrace_broker_')).toEqual([])
+})
+
+test('the members of the largest groups are counted, unless the id is too long for a label', async () => {
+  const shard = (counts: Record<string, number>, leftOut: number) => {
+    const sizes = Object.entries(counts).map(([group, memberCount]) => ({ group, memberCount }))
+    return shardWith({ groupSizes: async () => ({ sizes, leftOut }) })
+  }
+  const shards = [shard({ small: 1, 'a"\n': 2 }, 5), late, shard({ large: 3, ['x'.repeat(256)]: 9 }, 0)]
+  expect(linesOf(await stage({ shards, groupSizesMax: 2 }).metrics.text(), 'millrace_group_members')).toEqual([
+    'millrace_group_members{group="large"} 3',
+    'millrace_group_members{group="a\\"\\n"} 2',
+    'millrace_group_members_left_out 7',
+  ])
 })
 
 const written = (topic: string, inBytes: number): Traffic => ({ topic, inBytes, inRecords: 1, outBytes: 0 })

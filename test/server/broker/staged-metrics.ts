@@ -51,6 +51,7 @@ export function shardWith(reports: Partial<Shard>): Shard {
     partitionOffsets: () => Promise.resolve(NO_OFFSETS),
     clientMetrics: () => Promise.resolve({ series: [], dropped: 0 }),
     topicSizes: () => Promise.resolve(new Map()),
+    groupSizes: () => Promise.resolve({ sizes: [], leftOut: 0 }),
     ...reports,
   }
 }
@@ -61,6 +62,7 @@ export const late: Shard = {
   partitionOffsets: () => never,
   clientMetrics: () => never,
   topicSizes: () => never,
+  groupSizes: () => never,
 }
 
 /** A hole among the shards is one that does not run. */
@@ -78,6 +80,7 @@ export function stage({ shards = [shardWith({})], ...options }: StageOptions = {
     topicTraffic: async () => [],
     topicsShownMax: 4,
     shards: () => shards.flatMap((shared, index) => ({ index, shared })),
+    groupSizesMax: 2,
     groupLagsMax: 3,
     groupLagSumsMax: 3,
     partitionOffsetsMax: 2,

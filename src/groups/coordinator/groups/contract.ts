@@ -69,6 +69,11 @@ export interface CommittedPosition {
   readonly recordsPerSecond: number
 }
 
+export interface GroupSize {
+  readonly group: string
+  readonly memberCount: number
+}
+
 /** Each member is the Kafka setting of the same name. */
 export interface GroupSettings {
   readonly groupMinSessionTimeoutMs: number

@@ -42,7 +42,7 @@ import { ConsumerGroup } from './consumer/group.ts'
 import { ConsumerHeartbeats } from './consumer/heartbeats.ts'
 import { Membership } from './consumer/membership.ts'
 import { Regexes } from './consumer/regexes.ts'
-import type { CommittedPosition, GroupEffects, GroupEvent, GroupMachineOptions } from './contract.ts'
+import type { CommittedPosition, GroupEffects, GroupEvent, GroupMachineOptions, GroupSize } from './contract.ts'
 import { Descriptions } from './descriptions.ts'
 import { readGroupRecord } from './group-records.ts'
 import { GroupWrites } from './group-writes.ts'
@@ -189,6 +189,10 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   /** Yields the durable committed offsets of all existing topics. */
   committedPositions(wallMs: number): Iterable<CommittedPosition> {
     return this.#fetches.positions(wallMs)
+  }
+
+  *sizes(): Generator<GroupSize> {
+    for (const { id, members } of this.#groups.all()) yield { group: id, memberCount: members.size }
   }
 
   replay(key: Uint8Array, value: Uint8Array | null): void {

@@ -48,6 +48,7 @@ export abstract class Group {
   /** The state as ListGroups names it. Every kind has `Empty`. */
   abstract readonly state: string
   abstract readonly protocolType: string | null
+  abstract readonly members: ReadonlyMap<string, unknown>
 
   constructor(home: GroupHome) {
     this.home = home

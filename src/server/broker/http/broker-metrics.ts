@@ -15,13 +15,14 @@ import { HISTOGRAM, type Histograms, stagesOf, sumOf } from '../../../base/obser
 import { buildInfo, processMetrics } from '../../../base/observe/process-metrics.ts'
 import { counter, type Family, gauge, histogram, render } from '../../../base/observe/prometheus.ts'
 import { apis } from '../../../base/wire/generated/apis.ts'
-import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../../shard/reports/partition-offsets.ts'
 import type { ShardState } from '../../shard/reports/shard-state.ts'
 import type { Traffic } from '../../shard/reports/topic-usage.ts'
 import type { FeatureService } from '../control-feature.ts'
 import type { ShardApi } from '../threads/thread-apis.ts'
 import { clientMetrics } from './client-metrics.ts'
-import { lagMetrics } from './lag-metrics.ts'
+import { lagMetrics, memberMetrics } from './lag-metrics.ts'
+import { type LeaderMetricsOptions, leaderMetrics } from './leader-metrics.ts'
+import { offsetMetrics } from './offset-metrics.ts'
 import { partitionMetrics } from './partition-metrics.ts'
 import { queueMetrics } from './queue-metrics.ts'
 import type { QuorumMetrics } from './quorum-metrics.ts'
@@ -29,9 +30,12 @@ import { type TopicMetricsOptions, topicMetrics } from './topic-metrics.ts'
 
 /** `failure` is null while the directory is online. */
 type LogDirectory = { readonly path: string; readonly failure: Error | null }
-type Shard = Pick<Calls<ShardApi>, 'state' | 'groupLags' | 'clientMetrics' | 'partitionOffsets' | 'topicSizes'>
+type Shard = Pick<
+  Calls<ShardApi>,
+  'state' | 'groupLags' | 'clientMetrics' | 'partitionOffsets' | 'topicSizes' | 'groupSizes'
+>
 
-export interface BrokerMetricsOptions extends TopicMetricsOptions {
+export interface BrokerMetricsOptions extends TopicMetricsOptions, LeaderMetricsOptions {
   /** Returns the shards that run at this moment. */
   readonly shards: () => readonly { readonly index: number; readonly shared: Shard }[]
   /** See `NodeTraffic.collect`. */
@@ -44,13 +48,11 @@ export interface BrokerMetricsOptions extends TopicMetricsOptions {
   readonly arenaBytes: number
   readonly listenerNames: readonly string[]
   readonly logDirectories: readonly LogDirectory[]
-  /** Returns the topic's min.insync.replicas. */
-  readonly minIsrOf: (topic: string) => number
   /** The limit on the committed offsets whose lag is shown. */
   readonly groupLagsMax: number
   readonly groupLagSumsMax: number
-  /** The limit on the partitions whose offsets are shown. */
-  readonly partitionOffsetsMax: number
+  /** The limit on the groups whose members are counted. */
+  readonly groupSizesMax: number
   /** How long a scrape waits for a shard. */
   readonly stateTimeoutMs: number
   /** Returns the error that ended the broker, or null while it is healthy. */
@@ -199,7 +201,7 @@ export class BrokerMetrics {
 
   /** Returns every family, including those that have no samples now. */
   async families(): Promise<Family[]> {
-    const [standardProcessMetrics, states, lags, offsets, ofClients, sizes, traffic] = await Promise.all([
+    const [standardProcessMetrics, states, lags, offsets, ofClients, sizes, traffic, groups] = await Promise.all([
       processMetrics(),
       this.#collect((shard) => shard.state()),
       this.#collectWhole((shard) => shard.groupLags()),
@@ -207,8 +209,9 @@ export class BrokerMetrics {
       this.#collect((shard) => shard.clientMetrics()),
       this.#collectWhole((shard) => shard.topicSizes()),
       this.#options.topicTraffic(),
+      this.#collectWhole((shard) => shard.groupSizes()),
     ])
-    const { image, minIsrOf } = this.#options
+    const { image, minIsrOf, partitionOffsetsMax, groupSizesMax } = this.#options
     const quorum = this.#options.quorum?.()
     return [
       ...this.#counted(),
@@ -218,14 +221,22 @@ export class BrokerMetrics {
       this.#directories(),
       queueMetrics(states.flatMap((state) => state?.queueNotices ?? [])),
       ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
+      ...leaderMetrics(this.#options, quorum?.isLeaderHeard ?? true),
       ...topicMetrics(traffic, sizes, this.#options),
       ...(quorum?.families ?? []),
       ...(this.#options.security?.() ?? []),
       ...(await this.#ofFeatures(states)),
-      ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
+      ...offsetMetrics(
+        offsets.filter((each) => each !== null),
+        partitionOffsetsMax,
+      ),
       ...lagMetrics(
         lags.filter((each) => each !== null),
         this.#options,
+      ),
+      ...memberMetrics(
+        groups.filter((each) => each !== null),
+        groupSizesMax,
       ),
       ...clientMetrics(ofClients.filter((each) => each !== null)),
       buildInfo(),
@@ -480,57 +491,6 @@ export class BrokerMetrics {
         value: failure === null ? 0 : 1,
       })),
     )
-  }
-
-  /** Only the leader of a partition reports these. */
-  #replicaLags(lags: readonly ReplicaLag[]): Family[] {
-    const labelled = ({ topic, partition, replica }: ReplicaLag) => ({ topic, partition, replica })
-    return [
-      gauge(
-        'replica_lag',
-        'Records that a follower lags behind the log end offset of its leader. The leader reports it, and omits followers that are caught up.',
-        lags.map((lag) => ({ labels: labelled(lag), value: lag.records })),
-      ),
-      gauge(
-        'replica_lag_seconds',
-        'Time since a lagging follower began to lack records of its leader.',
-        lags.flatMap((lag) => (lag.ms === null ? [] : { labels: labelled(lag), value: lag.ms / 1000 })),
-      ),
-    ]
-  }
-
-  #partitionOffsets(results: readonly AllPartitionOffsets[]): Family[] {
-    const all = results.flatMap(({ offsets }) => offsets)
-    const shown = all.slice(0, this.#options.partitionOffsetsMax)
-    const leftOut = results.reduce((sum, result) => sum + result.leftOut, all.length - shown.length)
-    const each = (shownOf: (offsets: PartitionOffsets) => number) =>
-      shown.map((offsets) => {
-        const { topic, partition } = offsets
-        return { labels: { topic, partition }, value: shownOf(offsets) }
-      })
-    return [
-      gauge(
-        'partition_durable_offset',
-        'Offset up to which the log is fsynced on this broker. Records before it survive a power cut.',
-        each(({ durableOffset }) => durableOffset),
-      ),
-      gauge(
-        'partition_high_watermark',
-        'High watermark of the partition: the offset up to which consumers may read.',
-        each(({ highWatermark }) => highWatermark),
-      ),
-      gauge(
-        'partition_log_end_offset',
-        'Log end offset of the partition: the offset of the next record.',
-        each(({ logEndOffset }) => logEndOffset),
-      ),
-      ...this.#replicaLags(results.flatMap(({ lags }) => lags).slice(0, this.#options.partitionOffsetsMax)),
-      gauge(
-        'partition_offsets_left_out',
-        'Partitions whose offset metrics are omitted, to limit the number of series.',
-        [{ value: leftOut }],
-      ),
-    ]
   }
 }
 

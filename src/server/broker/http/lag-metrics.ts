@@ -1,6 +1,7 @@
-// The metrics of consumer lag, from the reports of the shards that coordinate the groups. Thread: control.
+// The metrics of groups and their lag, from the reports of the shards that coordinate them. Thread: control.
 import { type Family, gauge, type Sample } from '../../../base/observe/prometheus.ts'
 import type { GroupLag, GroupLagsLimits } from '../../shard/reports/group-lags.ts'
+import { type GroupSizes, largestGroups } from '../../shard/reports/group-sizes.ts'
 import type { ScrapedLags } from '../../shard/reports/lag-scrapes.ts'
 import { LagSums } from '../../shard/reports/lag-sums.ts'
 import { recordsBehind, worstLags } from '../../shard/reports/worst-lags.ts'
@@ -15,6 +16,21 @@ export function lagMetrics(results: readonly ScrapedLags[], limits: GroupLagsLim
       'Age of the lag metrics. It is 0 unless measuring them takes longer than a scrape may wait, and NaN while some are missing for that reason.',
       [{ value: ageMs / 1000 }],
     ),
+  ]
+}
+
+export function memberMetrics(results: readonly GroupSizes[], countMax: number): Family[] {
+  const all = results.flatMap((result) => result.sizes)
+  const { sizes, leftOut } = largestGroups(all, countMax)
+  return [
+    gauge(
+      'group_members',
+      'Members of the group.',
+      sizes.map(({ group, memberCount }) => ({ labels: { group }, value: memberCount })),
+    ),
+    gauge('group_members_left_out', 'Groups without that series.', [
+      { value: results.reduce((sum, result) => sum + result.leftOut, leftOut) },
+    ]),
   ]
 }
 

@@ -4,10 +4,11 @@
 
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Settings } from '../../../base/config/settings.ts'
-import { topicSettings } from '../../../base/config/topic-configs.ts'
+import { topicValues } from '../../../base/config/topic-configs.ts'
 import { openOperatorPort } from '../../../base/http/operator-port.ts'
 import type { HttpServer } from '../../../base/http/server.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
+import { MIN_INSYNC_REPLICAS } from '../../../base/model/protocol-values.ts'
 import { ErrorCounts } from '../../../base/observe/error-counts.ts'
 import { Histograms } from '../../../base/observe/histograms.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
@@ -109,7 +110,7 @@ function metricsOf(
     arenaBytes: settings['millrace.arena.bytes'],
     listenerNames: listeners.map(({ name }) => name),
     logDirectories: directories.all,
-    minIsrOf: (topic) => topicSettings(configs.ofTopic(topic), defaults).minInSyncReplicas,
+    minIsrOf: (topic) => topicValues(configs.ofTopic(topic), defaults).number(MIN_INSYNC_REPLICAS),
     failure,
     ...(settings.cluster !== null && {
       quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller'), node.balancer, faults()),
@@ -118,6 +119,7 @@ function metricsOf(
       securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),
     features,
     topicsShownMax: LIMITS.topicsShownMax,
+    groupSizesMax: LIMITS.groupSizesMax,
     groupLagsMax: LIMITS.groupLagsMax,
     groupLagSumsMax: LIMITS.groupLagSumsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,

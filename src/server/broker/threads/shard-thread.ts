@@ -260,6 +260,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
 
       state: () => loop.state(),
       groupLags: () => shard.betweenMoves(() => shard.reports.groupLags(LIMITS)),
+      groupSizes: () => shard.betweenMoves(() => shard.reports.groupSizes(LIMITS.groupSizesMax)),
       clientMetrics: () => shard.telemetry.report(),
       partitionOffsets: () => shard.betweenMoves(() => shard.reports.partitionOffsets(LIMITS.partitionOffsetsMax)),
       topicSizes: () => shard.betweenMoves(() => shard.reports.topicSizes()),

@@ -34,6 +34,7 @@ import type { ChangingShard } from '../../shard/changes/changing-shard.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
+import type { GroupSizes } from '../../shard/reports/group-sizes.ts'
 import type { ScrapedLags } from '../../shard/reports/lag-scrapes.ts'
 import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
 import type { AllPartitionOffsets } from '../../shard/reports/partition-offsets.ts'
@@ -106,6 +107,7 @@ export interface ShardApi {
   /** A result also proves that the thread is not stuck. */
   state(): ShardState
   groupLags(): Promise<ScrapedLags>
+  groupSizes(): Promise<GroupSizes>
   clientMetrics(): ClientMetrics
   partitionOffsets(): Promise<AllPartitionOffsets>
   topicSizes(): Promise<ReadonlyMap<string, number>>

@@ -10,6 +10,7 @@ import type {
   CommittedPosition,
   GroupEffects,
   GroupEvent,
+  GroupSize,
   ReceivedMarker,
 } from '../../../groups/coordinator/groups/contract.ts'
 import type { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
@@ -123,6 +124,11 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
   /** Visits nothing during the load. */
   committedPositions(wallMs: number): Iterable<CommittedPosition> {
     return this.isReady ? this.#machine.committedPositions(wallMs) : []
+  }
+
+  /** Visits nothing during the load. */
+  sizes(): Iterable<GroupSize> {
+    return this.isReady ? this.#machine.sizes() : []
   }
 }
 

@@ -11,7 +11,7 @@ import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
-import type { CommittedPosition, GroupMachineOptions } from '../../../groups/coordinator/groups/contract.ts'
+import type { CommittedPosition, GroupMachineOptions, GroupSize } from '../../../groups/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
 import { HeartbeatPace } from '../../../groups/coordinator/groups/modern/pace.ts'
 import type { NewGroupPolicy } from '../../../groups/coordinator/groups/policy.ts'
@@ -81,6 +81,10 @@ export class GroupCoordinators implements CoordinatorKind {
   /** The caller may pause. A coordinator that is created meanwhile is left out, or its groups could come twice. */
   *committedPositions(wallMs: number): Generator<CommittedPosition> {
     for (const coordinator of [...this.#coordinators]) yield* coordinator.committedPositions(wallMs)
+  }
+
+  *sizes(): Generator<GroupSize> {
+    for (const coordinator of this.#coordinators) yield* coordinator.sizes()
   }
 
   create(route: PartitionRoute, host: CoordinatorHost, memory: CoordinatorMemory): GroupCoordinator {

@@ -20,7 +20,7 @@ import { type Reader, secondsToLoss } from './loss-forecast.ts'
 import { type EndOffset, recordsBehind, worstLags } from './worst-lags.ts'
 
 /** A longer group id does not become a label, because clients choose the ids. */
-const GROUP_ID_LENGTH_MAX = 255
+export const GROUP_ID_LENGTH_MAX = 255
 /** A report holds at most this multiple of the lags that it shows. */
 const CANDIDATES_FACTOR = 2
 /** A turn of the event loop handles this many offsets. It was chosen to stay well below a stall of 20 ms. */

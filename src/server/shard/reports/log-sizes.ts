@@ -13,7 +13,7 @@ export function logSizes(logs: Iterable<LogSummary>): LogSize[] {
   return sizes
 }
 
-/** The size includes the batches that are not drained yet, and none that only the tier has. */
-export function sizeOf({ segments }: LogSummary): number {
-  return segments.reduce((sum, { appendedBytes }) => sum + appendedBytes, 0)
+/** The size includes the batches that are not drained yet, and none that only the tier has. A closed log has 0. */
+export function sizeOf({ segments, isClosed }: LogSummary): number {
+  return isClosed ? 0 : segments.reduce((sum, { appendedBytes }) => sum + appendedBytes, 0)
 }

@@ -1,6 +1,7 @@
-// Reports the durable offset, high watermark, log end offset and follower lags of a shard's partitions, for metrics.
+// Reports the offsets, sizes and follower lags of a shard's partitions, for metrics.
 // Owner: the shard.
 import type { LogSummary } from '../../../storage/log/log-summary.ts'
+import { sizeOf } from './log-sizes.ts'
 
 export interface PartitionOffsets {
   readonly topic: string
@@ -8,6 +9,8 @@ export interface PartitionOffsets {
   readonly durableOffset: number
   readonly highWatermark: number
   readonly logEndOffset: number
+  readonly logStartOffset: number
+  readonly sizeBytes: number
 }
 
 /** A follower of a busy partition always lacks the newest records. Less than this does not count as lag. */
@@ -35,14 +38,26 @@ export function partitionOffsets(logs: Iterable<LogSummary>, countMax: number, n
   const offsets: PartitionOffsets[] = []
   const lags: ReplicaLag[] = []
   let leftOut = 0
-  for (const { identity, durableOffset, highWatermark, endOffset, partition: state } of logs) {
+  for (const log of logs) {
+    const { identity, durableOffset, highWatermark, endOffset, logStartOffset, partition: state } = log
     if (endOffset === 0) continue
     const { topic, partition } = identity
     for (const lag of state?.isr?.lags(endOffset, nowMs) ?? []) {
       if (lags.length < countMax && (lag.ms ?? LAG_MS_MIN) >= LAG_MS_MIN) lags.push({ topic, partition, ...lag })
     }
     if (offsets.length === countMax) leftOut++
-    else offsets.push({ topic, partition, durableOffset, highWatermark, logEndOffset: endOffset })
+    else {
+      const sizeBytes = sizeOf(log)
+      offsets.push({
+        topic,
+        partition,
+        durableOffset,
+        highWatermark,
+        logEndOffset: endOffset,
+        logStartOffset,
+        sizeBytes,
+      })
+    }
   }
   return { offsets, lags, leftOut }
 }

@@ -34,7 +34,7 @@ export async function topicSizes(logs: Iterable<LogSummary>): Promise<Map<string
   // The list is fixed first, because a log that wakes between two turns would be missed.
   for (const [i, log] of [...logs].entries()) {
     const { topic } = log.identity
-    const bytes = log.isClosed ? 0 : sizeOf(log)
+    const bytes = sizeOf(log)
     if (bytes > 0) sizes.set(topic, (sizes.get(topic) ?? 0) + bytes)
     if ((i + 1) % LOGS_PER_TURN === 0) await nextTurn()
   }

@@ -126,6 +126,7 @@ export class SleepingLogs {
       yield {
         identity: { topic: topic.image.name, partition },
         segments: [{ appendedBytes: logBytes }],
+        logStartOffset: 0,
         endOffset,
         durableOffset: endOffset,
         highWatermark: endOffset,
