@@ -32,7 +32,8 @@ function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
     ...described,
   }
   const quorum = { endOffset: 10, describe: () => description }
-  const plane = { quorum, image, isActive: description.isLeaderHeard, uncleanElections: { count: uncleanCount } }
+  const uncleanElections = { count: uncleanCount, decidedCount: uncleanCount }
+  const plane = { quorum, image, isActive: description.isLeaderHeard, uncleanElections }
   const isFaulty = uncleanCount > 0
   const lastReport = {
     obstacles: isFaulty ? ['no room'] : [],

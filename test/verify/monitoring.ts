@@ -1,25 +1,28 @@
-// Do the metrics, the alert rules and the Grafana dashboard of examples/ fit together? Prometheus scrapes a broker that
-// has had work, and every query of the dashboard must return a series.
+// Do the metrics, the rules and the Grafana dashboard of examples/ fit together? Prometheus scrapes a single node and a
+// cluster that have had work. Every query of the dashboard and every recording rule must return a series, and the
+// queries of Kafka's usual dashboards must be right, also while a node is killed.
 //
 //   npm run verify -- monitoring     needs Prometheus: apt-get install prometheus
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { millraceCommand, startBroker } from '../kit/broker-process.ts'
-import { NodeProcess } from '../kit/node-process.ts'
 import { freePorts } from '../kit/ports.ts'
 import { run, runToEnd } from '../kit/run.ts'
-import { retry } from '../kit/until.ts'
-import { ROOT, requirePrograms, verify } from './lib/verify.ts'
+import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
+import { checkKilledNode, startNodes } from './monitoring/killed-node.ts'
+import { ALERT_RULES, KAFKA_RULES, Prometheus } from './monitoring/prometheus.ts'
+import { checkWideNode } from './monitoring/wide-node.ts'
 
-const RULES = join(ROOT, 'examples/prometheus/alerts.yml')
 const DASHBOARD = join(ROOT, 'examples/grafana/millrace.json')
-const TIMEOUT_MS = 60_000
 
-await verify('monitoring', {}, async (_, { directory, check }) => {
+await verify('monitoring', {}, async (_, report) => {
+  const { directory, check } = report
   requirePrograms('prometheus', 'promtool')
-  const rules = await run(['promtool', 'check', 'rules', RULES])
-  check(rules.code === 0, `alert rules: ${rules.stdout.split('\n')[1]?.trim() ?? rules.stderr}`)
-  const [metrics, prometheus] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
+  for (const [name, path] of Object.entries({ alert: ALERT_RULES, recording: KAFKA_RULES })) {
+    const rules = await run(['promtool', 'check', 'rules', path])
+    check(rules.code === 0, `${name} rules: ${rules.stdout.split('\n')[1]?.trim() ?? rules.stderr}`)
+  }
+  const [metrics, ...ofCluster] = (await freePorts(4)).map((port) => `127.0.0.1:${port}`)
   const broker = await startBroker({
     directory: join(directory, 'data'),
     settings: { 'millrace.http.listener': metrics! },
@@ -31,29 +34,32 @@ await verify('monitoring', {}, async (_, { directory, check }) => {
   const lint = await run(['promtool', 'check', 'metrics'], { input })
   check(lint.code === 0, `promtool accepts the metrics ${lint.stderr}`.trim())
 
-  const config = {
-    global: { scrape_interval: '1s' },
-    rule_files: [RULES],
-    scrape_configs: [{ job_name: 'millrace', static_configs: [{ targets: [metrics] }] }],
-  }
-  writeFileSync(join(directory, 'prometheus.yml'), JSON.stringify(config))
-  const stderrPath = join(directory, 'prometheus.stderr')
-  const flags = ['--config.file=prometheus.yml', '--storage.tsdb.path=samples', `--web.listen-address=${prometheus}`]
-  new NodeProcess(['prometheus', ...flags], { cwd: directory, stderrPath }).expectAlive('Prometheus')
+  const prometheus = await Prometheus.start(report, { single: [metrics!], cluster: ofCluster })
+  // The cluster starts afterwards, because the dashboard must work with a single node.
+  await checkDashboard(prometheus, report)
+  await checkKilledNode(prometheus, await startNodes(join(directory, 'cluster'), ofCluster))
+  await checkWideNode(prometheus, broker.port)
+  await checkRules(prometheus, report)
+})
+
+async function checkDashboard(prometheus: Prometheus, { check }: Report): Promise<void> {
   const panels: { title: string; targets: { expr: string }[] }[] = JSON.parse(readFileSync(DASHBOARD, 'utf8')).panels
   for (const { title, targets } of panels) {
     for (const { expr } of targets) {
-      const count = await retry(() => countSeries(prometheus!, expr), TIMEOUT_MS).catch(() => 0)
+      const count = await prometheus.countSeries(
+        expr.replaceAll('$instance', '.*').replaceAll('$__rate_interval', '10s'),
+      )
       check(count > 0, `dashboard: ${title} has ${count > 0 ? `${count} series` : `no series for ${expr}`}`)
     }
   }
-})
+}
 
-/** Rejects while there are none. */
-async function countSeries(address: string, expression: string): Promise<number> {
-  const query = expression.replaceAll('$instance', '.*').replaceAll('$__rate_interval', '10s')
-  const response = await fetch(`http://${address}/api/v1/query?query=${encodeURIComponent(query)}`)
-  const { data } = (await response.json()) as { data: { result: unknown[] } }
-  if (data.result.length === 0) throw new Error('no series')
-  return data.result.length
+async function checkRules(prometheus: Prometheus, { check }: Report): Promise<void> {
+  const rules = await prometheus.rules()
+  const errors = rules.flatMap(({ name, lastError }) => (lastError ? `${name}: ${lastError}` : []))
+  check(errors.length === 0, `${rules.length} rules are evaluated without an error ${errors.join('; ')}`.trim())
+  const names = [...new Set(rules.filter(({ type }) => type === 'recording').map(({ name }) => name))]
+  const counts = await Promise.all(names.map((name) => prometheus.countSeries(name)))
+  const empty = names.filter((_, i) => counts[i] === 0)
+  check(empty.length === 0, `each of ${names.length} recorded names has a series ${empty.join(', ')}`.trim())
 }

@@ -8,6 +8,8 @@ const NAMED_MAX = 10
 export class UncleanElections {
   /** The number of unclean elections since this node started. */
   count = 0
+  /** Those of them that this node has decided as the active controller. */
+  decidedCount = 0
   readonly #warn: (message: string) => void
 
   constructor(warn: (message: string) => void = () => undefined) {
@@ -27,6 +29,7 @@ export class UncleanElections {
     }
     const found = this.count - before
     if (found === 0 || !isActiveController) return
+    this.decidedCount += found
     const rest = found > names.length ? ` and ${found - names.length} more` : ''
     this.#warn(`a leader that may lack acknowledged records was elected for ${names.join(', ')}${rest}`)
   }

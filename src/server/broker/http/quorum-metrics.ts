@@ -70,6 +70,9 @@ export function quorumMetrics(
       'Unclean leader elections: a partition got a leader that may lack acknowledged records.',
       [{ value: uncleanElections.count }],
     ),
+    counter('controller_unclean_elections_total', 'Unclean elections that this node has decided.', [
+      { value: uncleanElections.decidedCount },
+    ]),
     one('controller_active', '1 if this node is the active controller, else 0.', isActive ? 1 : 0),
     one('brokers_registered', 'Registered brokers, fenced or not.', brokers.length),
     faultGauge(
