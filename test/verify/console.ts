@@ -37,6 +37,7 @@ const FIRST_PAGE = [
   'api/access',
   'api/status',
   'api/cluster-load',
+  'api/traffic',
   'api/topics?limit=100',
 ]
 /** The plots in the screenshots cover this much time. */

@@ -9,7 +9,7 @@ import type { Link } from './broker-link.ts'
 import { brokerConfigsOf, brokerOf } from './brokers.ts'
 import { CONSOLE_FEATURES } from './features.ts'
 import { groupOf, groupsOf } from './groups.ts'
-import { clusterLoadOf, loadOf } from './load.ts'
+import { clusterLoadOf, clusterTrafficOf, loadOf } from './load.ts'
 import type { Query } from './query.ts'
 import { jobsOf } from './queues/jobs.ts'
 import { exportOf, messageOf } from './records/chosen.ts'
@@ -38,6 +38,7 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
     return loadOf(node)
   },
   'cluster-load': clusterLoadOf,
+  traffic: clusterTrafficOf,
   broker: brokerOf,
   'broker-configs': brokerConfigsOf,
   users: userPage,

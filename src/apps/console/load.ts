@@ -2,36 +2,64 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { softwareWithout } from '../../base/model/capabilities/table.ts'
+import { DESCRIBE_TRAFFIC, type TrafficReport } from '../../base/model/private-calls.ts'
 import { bucketEndMicros } from '../../base/observe/histograms.ts'
 import { type NodeLoad, nodeLoadOf } from '../../base/observe/load.ts'
 import { describeLogDirsApi } from '../../base/wire/generated/35-describe-log-dirs.ts'
 import { requireClusterRights } from '../../client/admin/health/rights.ts'
+import { callBroker } from '../../client/admin/private-calls.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { describeBrokers, unknownOf } from '../../client/routing/brokers.ts'
 import type { ConsoleNode } from '../../server/broker/http/console-node.ts'
 import type { Link } from './broker-link.ts'
-import type { ClusterLoad, Load } from './responses.ts'
+import type { ClusterLoad, ClusterTraffic, Load } from './responses.ts'
 
 export function loadOf(node: ConsoleNode): Load {
   return withBuckets(nodeLoadOf(node))
 }
 
+export async function clusterLoadOf(link: Link): Promise<ClusterLoad> {
+  const { atMs, results } = await askBrokers(link, requestLoad)
+  return { atMs, nodes: results.map(({ node, result, problem }) => ({ node, load: result, problem })) }
+}
+
+export async function clusterTrafficOf(link: Link): Promise<ClusterTraffic> {
+  const { results } = await askBrokers(link, requestTraffic)
+  return { nodes: results.map(({ node, result, problem }) => ({ node, traffic: result, problem })) }
+}
+
 /** Fenced brokers are listed too, so that a dead one stays unknown and does not vanish from the sums. */
-export async function clusterLoadOf({ client, cluster }: Link): Promise<ClusterLoad> {
+async function askBrokers<Result extends object>(
+  { client, cluster }: Link,
+  request: (broker: Client) => Promise<Result | Unknown>,
+) {
   await requireClusterRights(client, [Operation.Describe])
   const { brokers } = await describeBrokers(client)
   const atMs = performance.now()
-  const nodes = brokers
+  const results = brokers
     .toSorted((a, b) => a.brokerId - b.brokerId)
     .map(async (address) => {
       const node = address.brokerId
-      const load = await cluster.call(node, requestLoad, { address }).catch(unknownOf)
-      return 'unknown' in load ? { node, load: null, problem: load.unknown } : { node, load, problem: null }
+      const result = await cluster.call(node, request, { address }).catch(unknownOf)
+      return isUnknown(result) ? { node, result: null, problem: result.unknown } : { node, result, problem: null }
     })
-  return { atMs, nodes: await Promise.all(nodes) }
+  return { atMs, results: await Promise.all(results) }
 }
 
-async function requestLoad(broker: Client) {
+interface Unknown {
+  readonly unknown: string
+}
+
+function isUnknown(result: object): result is Unknown {
+  return 'unknown' in result
+}
+
+async function requestTraffic(broker: Client): Promise<TrafficReport | Unknown> {
+  const report = await callBroker(broker, DESCRIBE_TRAFFIC, {})
+  return report ?? { unknown: `it runs ${softwareWithout('topicTraffic')}, and reports none` }
+}
+
+async function requestLoad(broker: Client): Promise<Load | Unknown> {
   if (!broker.supports('brokerLoad')) return { unknown: `it runs ${softwareWithout('brokerLoad')}, and reports none` }
   const { errorCode, loads } = await broker.request(describeLogDirsApi, { topics: [], onlyLoad: true })
   throwIfError(errorCode)

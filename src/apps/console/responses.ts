@@ -1,5 +1,6 @@
 // The JSON responses of the console's HTTP API. This file has only types, because the page is compiled without Node.
 
+import type { TrafficReport } from '../../base/model/private-calls.ts'
 import type { ShownBytes } from '../../base/model/shown-bytes.ts'
 import type { Status as ClusterStatus } from '../../client/admin/health/report.ts'
 import type { ParentWait } from '../../client/admin/parent-wait.ts'
@@ -64,6 +65,15 @@ export interface ClusterLoad {
   readonly atMs: number
   /** Where `load` is null, `problem` says why. */
   readonly nodes: readonly { readonly node: number; readonly load: Load | null; readonly problem: string | null }[]
+}
+
+export interface ClusterTraffic {
+  /** Where `traffic` is null, `problem` says why. */
+  readonly nodes: readonly {
+    readonly node: number
+    readonly traffic: TrafficReport | null
+    readonly problem: string | null
+  }[]
 }
 
 export interface BrokerResponse {

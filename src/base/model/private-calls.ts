@@ -99,6 +99,33 @@ export const DESCRIBE_RELOCATIONS: BrokerCall<Record<string, never>, RelocationR
   needs: Operation.Describe,
 }
 
+export const DESCRIBE_TRAFFIC: BrokerCall<Record<string, never>, TrafficReport> = {
+  to: 'broker',
+  method: 'describeTraffic',
+  capability: 'topicTraffic',
+  example: {},
+  needs: Operation.Describe,
+}
+
+/** The bytes and records that a broker has appended to a topic as a leader, and the bytes that consumers have got. */
+export interface Traffic {
+  readonly topic: string
+  readonly inBytes: number
+  readonly inRecords: number
+  readonly outBytes: number
+}
+
+/** Two reports of one run of a broker give rates. */
+export interface TrafficReport {
+  /** It changes when the broker restarts. */
+  readonly startedAtMs: number
+  readonly atMs: number
+  /** The totals of the lately busiest topics that the caller may describe. */
+  readonly topics: readonly Traffic[]
+  /** The list has all such topics that have had traffic. */
+  readonly isComplete: boolean
+}
+
 export const DESCRIBE_HIDDEN: BrokerCall<Record<string, never>, HiddenReport> = {
   to: 'broker',
   method: 'describeHidden',

@@ -10,6 +10,7 @@ import {
   DESCRIBE_LINKS,
   DESCRIBE_RELOCATIONS,
   DESCRIBE_RIGHTS,
+  DESCRIBE_TRAFFIC,
   DESCRIBE_VERDICTS,
   NO_RELOCATIONS,
   SEES_ALL_TRANSACTIONS,
@@ -21,6 +22,7 @@ import { describeHidden, seesAllTransactions } from './hidden-resources.ts'
 import { isLike, serveJsonCall } from './json-shapes.ts'
 import { describeRights } from './own-rights.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
+import { describeTraffic } from './topic-traffic.ts'
 import { describeVerdicts } from './verdicts.ts'
 
 export function atBroker<Argument, Result>(
@@ -37,6 +39,7 @@ const OWN_CALLS = [
   atBroker(DESCRIBE_HIDDEN, async (_, context) => describeHidden(context)),
   atBroker(SEES_ALL_TRANSACTIONS, async (_, context) => seesAllTransactions(context)),
   atBroker(DESCRIBE_LINKS, (_, context) => context.links()),
+  atBroker(DESCRIBE_TRAFFIC, (_, context) => describeTraffic(context)),
   atBroker(DESCRIBE_VERDICTS, (_, context) => describeVerdicts(context)),
   atBroker(
     DESCRIBE_RELOCATIONS,

@@ -1,9 +1,9 @@
 // A service is what a node runs beside its shards. services.ts has the list.
 
 import type { FailingLink } from '../../base/model/health/links.ts'
+import type { Traffic } from '../../base/model/private-calls.ts'
 import type { Counters } from '../../base/observe/counters.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
-import type { Traffic } from '../shard/reports/topic-usage.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
 import type { BalanceDriver } from './control/balance-driver.ts'
 import type { ControlPlane } from './control/control-plane.ts'

@@ -1,6 +1,6 @@
 // The console's endpoints for brokers, load, a topic's groups, users and ACLs, on three secured nodes.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { ClusterLoad, ConfigRow, LoggedIn } from '../../../src/apps/console/responses.ts'
+import type { ClusterLoad, ClusterTraffic, ConfigRow, LoggedIn } from '../../../src/apps/console/responses.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../src/base/model/acl.ts'
 import { produceRecords } from '../../../src/client/records.ts'
 import { createTopics } from '../../kit/admin.ts'
@@ -118,9 +118,28 @@ test("one node shows another's load, disks and configs, without secrets", async 
   expect((await admin('broker')).status).toBe(400)
 })
 
+test('the traffic of each broker has only the topics that the user may describe', async () => {
+  const recordsOf = async (api: Api) => {
+    const { nodes } = (await api('traffic')).body as ClusterTraffic
+    expect(nodes.map(({ problem }) => problem)).toEqual([null, null, null])
+    return nodes.map(({ traffic }) => traffic!.topics.find(({ topic }) => topic === 'orders')?.inRecords)
+  }
+  // On a busy machine, the first login to a node can outlast a view's timeout.
+  expect(await retry(() => recordsOf(admin))).toEqual([10, 20, 30])
+  expect(await retry(() => recordsOf(bob))).toEqual([undefined, undefined, undefined])
+})
+
 test('every endpoint is denied to a user without the right to it', async () => {
   const denied = { status: 403, body: { isDenied: true } }
-  for (const path of ['cluster-load', 'broker?node=2', 'users', 'acls', 'topic?topic=other', 'groups?topic=other'])
+  for (const path of [
+    'cluster-load',
+    'traffic',
+    'broker?node=2',
+    'users',
+    'acls',
+    'topic?topic=other',
+    'groups?topic=other',
+  ])
     expect(await alice(path), path).toMatchObject(denied)
   for (const path of ['broker-configs?node=2', 'quotas']) expect(await bob(path), path).toMatchObject(denied)
   await admin('add-user', { user: 'kept', password: 'x' })

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
 import { latencyOf, lineOf, rateOf } from '../../../src/apps/console/page/cluster/loads.ts'
+import { topicRates } from '../../../src/apps/console/page/cluster/topic-rates.ts'
 import { Samples } from '../../../src/apps/console/page/samples.ts'
-import type { ClusterLoad, Load } from '../../../src/apps/console/responses.ts'
+import type { ClusterLoad, ClusterTraffic, Load } from '../../../src/apps/console/responses.ts'
+import type { TrafficReport } from '../../../src/base/model/private-calls.ts'
 
 function load(second: number, writtenRecords: number, produces = [0, 0], startedAtMs = 1): Load {
   const others = { connections: 0, writtenBytes: 0, readBytes: 0, syncs: [], bucketEndsMs: [10, 20] }
@@ -46,4 +48,29 @@ test("the cluster's quantile is that of all requests, not a mean of the brokers'
       latencyOf(0.5, ({ produces }) => produces),
     ).valueAt(1),
   ).toBe(6.25)
+})
+
+function report(second: number, bytes: Record<string, number>, change: Partial<TrafficReport> = {}): TrafficReport {
+  const topics = Object.entries(bytes).map(([topic, inBytes]) => ({ topic, inBytes, inRecords: 0, outBytes: 0 }))
+  return { startedAtMs: 1, atMs: second * 1000, topics, isComplete: true, ...change }
+}
+
+function ratesOf(...samples: [(TrafficReport | null)[], (TrafficReport | null)[]]): string[] {
+  const [earlier, later] = samples.map(
+    (reports): ClusterTraffic => ({ nodes: reports.map((traffic, i) => ({ node: i + 1, traffic, problem: null })) }),
+  )
+  return topicRates(earlier!, later!).map(({ topic, inBytes }) => `${topic} ${inBytes}`)
+}
+
+test("a topic's rate is the sum of its brokers', each over its own interval", () => {
+  const earlier = [report(0, { idle: 900, a: 10, b: 0 }), report(5, { b: 0 })]
+  const later = [report(2, { idle: 900, a: 30, b: 12, new: 4 }), report(6, { b: 5 })]
+  expect(ratesOf(earlier, later)).toEqual(['b 11', 'a 10', 'new 2'])
+})
+
+test('old traffic is no rate: not after a gap, a restart, or an entry into a shortened list', () => {
+  const later = [report(1, { a: 500 })]
+  expect(ratesOf([null], later)).toEqual([])
+  expect(ratesOf([report(0, {}, { startedAtMs: 0 })], later)).toEqual([])
+  expect(ratesOf([report(0, { b: 1 }, { isComplete: false })], later)).toEqual([])
 })

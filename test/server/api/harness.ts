@@ -198,6 +198,7 @@ export async function controlContext(
     acceptLosses: async () => [],
     describeLogDirs: async () => [],
     load: () => null,
+    topicTraffic: async () => [],
     features: [],
     queueNotices: async () => [],
     links: async () => NO_LINKS,

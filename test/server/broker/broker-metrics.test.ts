@@ -1,10 +1,10 @@
 // The metrics and the health check of a mock broker.
 import { describe, expect, test } from 'vitest'
+import type { Traffic } from '../../../src/base/model/private-calls.ts'
 import { COUNTER } from '../../../src/base/observe/counters.ts'
 import { counter, render } from '../../../src/base/observe/prometheus.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { NodeTraffic } from '../../../src/server/broker/threads/node-traffic.ts'
-import type { Traffic } from '../../../src/server/shard/reports/topic-usage.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
 import { late, NO_LAGS, shardWith, stage } from './staged-metrics.ts'
 

@@ -46,6 +46,10 @@ export async function checkCluster(secured: Secured, images = false): Promise<vo
       .getByText(/^3: [1-9]/)
       .waitFor()
     check(true, 'overview: node 1 plots the records that node 3 gets')
+    const rowOf = (name: string) => admin.page.locator('table', { hasText: name }).locator('tbody tr').first()
+    await rowOf('Busiest topics').getByText('orders').waitFor()
+    await rowOf('Largest topics').getByText('orders').waitFor()
+    check(true, `overview: the busiest and the largest topic is ${await rowOf('Busiest topics').textContent()}`)
     await shownAfter
     await admin.page.setViewportSize({ width: 1100, height: 960 })
     if (images) await admin.page.screenshot({ path: join(ROOT, 'docs/images/console-overview.png') })

@@ -366,6 +366,12 @@ export const CAPABILITIES = {
     holder: 'the active controller',
     instead: 'No table hears of a loss that is accepted meanwhile',
   },
+  topicTraffic: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    instead: 'The console shows no traffic of its topics',
+  },
   manyAttempts: {
     since: '0.6.0',
     isInKafka: false,

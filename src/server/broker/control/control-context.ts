@@ -27,7 +27,7 @@ import type { NodeSecurity } from '../security/node-security.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 /** The queries that admin requests send to the shards. */
-interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLosses'> {
+interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLosses' | 'topicTraffic'> {
   readonly all: readonly { feature<Api>(name: string): Calls<Api> }[]
   readonly fullShards: Iterable<number>
   connections(): Promise<ConnectionList[]>
@@ -103,6 +103,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     clockJumpMs: options.clockJumpMs,
     logLevel: options.logLevel,
     load: options.load,
+    topicTraffic: async () => (await shards?.topicTraffic()) ?? [],
     relocations: options.relocations,
     features: [...CONTROL_FEATURES.map((feature) => feature.apiOf(settings)), ...options.services],
     queueNotices: options.queueNotices,

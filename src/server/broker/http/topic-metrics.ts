@@ -1,9 +1,9 @@
 // The metrics of the topics that have a replica on this broker. Pure.
 
+import type { Traffic } from '../../../base/model/private-calls.ts'
 import { counter, type Family, gauge } from '../../../base/observe/prometheus.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
-import type { Traffic } from '../../shard/reports/topic-usage.ts'
 
 export interface TopicMetricsOptions {
   readonly image: MetadataImage

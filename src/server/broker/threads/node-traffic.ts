@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../../base/lib/env.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
-import type { Traffic } from '../../shard/reports/topic-usage.ts'
+import type { Traffic } from '../../../base/model/private-calls.ts'
 
 const WAIT_MS_MAX = 1000
 /** Traffic of this age counts about a third in a topic's rank, so that a short pause does not end its series. */

@@ -1,18 +1,12 @@
 // Reports the traffic and the size of each topic on a shard, for metrics. Owner: the shard.
 
 import { nextTurn } from '../../../base/lib/timers.ts'
+import type { Traffic } from '../../../base/model/private-calls.ts'
 import type { LogSummary } from '../../../storage/log/log-summary.ts'
 import type { TopicRoute } from '../../../storage/shard-storage/routes.ts'
 import { sizeOf } from './log-sizes.ts'
 
 const LOGS_PER_TURN = 1000
-
-export interface Traffic {
-  readonly topic: string
-  readonly inBytes: number
-  readonly inRecords: number
-  readonly outBytes: number
-}
 
 /** Returns the traffic since the last call. A topic without any is left out. */
 export function takeTraffic(topics: Iterable<TopicRoute>): Traffic[] {

@@ -1,4 +1,4 @@
-// The overview: the health of the cluster, its nodes, and their load.
+// The overview: the health of the cluster, its nodes, their load, and the busiest and the largest topics.
 import type { NodeStatus } from '../../../../client/admin/health/report.ts'
 import type { Status } from '../../responses.ts'
 import { get, isDenied } from '../api.ts'
@@ -9,6 +9,7 @@ import { table } from '../table.ts'
 import { keepPolling, type ViewContext } from '../view.ts'
 import { balanceParts } from './balance.ts'
 import { LoadPlots } from './load-plots.ts'
+import { TopTopics } from './top-topics.ts'
 
 const POLL_MS = 5000
 /** The last state is not shown for longer than this while the node does not respond. */
@@ -20,7 +21,8 @@ export function showOverview(context: ViewContext): void {
   const plots = new LoadPlots(null)
   const nodes = element('section')
   const load = element('section', { hidden: true }, element('h2', {}, 'Load'), plots.element)
-  fill(main, state, nodes, load)
+  const topics = new TopTopics()
+  fill(main, state, nodes, load, topics.element)
   keepPolling(context, POLL_MS, async () => {
     const drawUnknown = (cause: string) => {
       fill(state, element('h1', { class: 'ill' }, 'The state is unknown'), problemList([cause]))
@@ -32,6 +34,7 @@ export function showOverview(context: ViewContext): void {
         if (isDenied(error)) drawDenied(state, nodes)
         else drawUnknown(`The request to node ${access.nodeId} failed.`)
         load.hidden = isDenied(error)
+        topics.element.hidden = true
         throw error
       })
       .finally(() => clearTimeout(late))
@@ -39,6 +42,8 @@ export function showOverview(context: ViewContext): void {
     load.hidden = false
     drawState(state, status)
     drawNodes(nodes, status)
+    topics.element.hidden = false
+    topics.poll(signal)
   })
 }
 

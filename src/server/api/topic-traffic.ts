@@ -1,0 +1,23 @@
+// Reports the traffic of a broker's busiest topics, for the console. Runs on the control thread.
+//
+// Invariant: no report has a topic that the caller may not describe.
+
+import { Operation } from '../../base/model/acl.ts'
+import type { Traffic, TrafficReport } from '../../base/model/private-calls.ts'
+import type { ControlContext } from './define-api.ts'
+import { isTopicAllowed, silently } from './permissions.ts'
+
+const TOPICS_MAX = 200
+
+export async function describeTraffic(context: ControlContext): Promise<TrafficReport> {
+  const all = await context.topicTraffic()
+  const load = context.load()
+  if (load === null) throw new Error('this node is not a broker')
+
+  const rights = silently(context)
+  const topics: Traffic[] = []
+  for (const traffic of all) {
+    if (isTopicAllowed(rights, Operation.Describe, traffic.topic) && topics.push(traffic) === TOPICS_MAX) break
+  }
+  return { startedAtMs: load.startedAtMs, atMs: load.atMs, topics, isComplete: topics.length < TOPICS_MAX }
+}
