@@ -179,7 +179,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('secure-mixed', SECURITY),
   script('apply', COMMAND),
   script('console', ['src/apps/console', 'src/base/http']),
-  script('monitoring', ['src/base/observe', 'examples']),
+  script('monitoring', ['src/base/observe', 'src/server/broker/http', 'examples']),
   script('node-api', CLIENT),
   script('browser-streams', ['examples/browser-streams'], CLIENT),
   script('test-runners', ['src/apps/testing']),

@@ -29,7 +29,7 @@ export async function processMetrics(): Promise<Family[]> {
     standard(
       gauge,
       'process_start_time_seconds',
-      'Start time of the process, in seconds since the Unix epoch.',
+      'Start of the process, in seconds since 1970.',
       bootSeconds + startTicks / TICKS_PER_SECOND,
     ),
     // The file descriptor that read the directory is not counted.

@@ -27,24 +27,24 @@ export function balanceMetrics(balancer: BalanceDriver | null): Family[] {
     ),
     gauge(
       'balance_move_idle_seconds',
-      'The longest time for which a running move has made no progress.',
+      'Longest time without progress of a running move.',
       reports.map(({ idleMsMax = 0 }) => ({ value: Math.floor(idleMsMax / 1000) })),
     ),
     gauge(
       'balance_paused',
-      '1 if the balancer is paused, wholly or for evening out, else 0.',
+      '1 if the balancer is paused, wholly or for evening out.',
       reports.map(({ paused }) => ({ value: Number(paused !== undefined) })),
     ),
     gauge(
       'balance_slow_broker',
-      '1 if the broker is routed around because it is far slower than its peers, else 0.',
+      '1 if the broker is routed around because it is far slower than its peers.',
       reports.flatMap(({ brokers }) =>
         brokers.map(({ id, state }) => ({ labels: { node: id }, value: Number(state === 'slow') })),
       ),
     ),
     counter(
       'balance_moves_total',
-      'Moves that this controller has begun, by their reason. A slow broker counts once.',
+      'Moves that this controller has begun. A slow broker counts once.',
       Array.from(balancer?.begunCounts ?? [], ([reason, value]) => ({ labels: { reason }, value })),
     ),
   ]

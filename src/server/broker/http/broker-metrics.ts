@@ -72,11 +72,7 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   ['replicationSentBytes', 'replication_sent_bytes_total', 'Bytes of batches sent to followers.'],
   ['replicationReceivedBytes', 'replication_received_bytes_total', 'Bytes of batches fetched from leaders.'],
   ['sendfileBytes', 'sendfile_bytes_total', 'Bytes sent with sendfile (zero-copy), also to followers.'],
-  [
-    'coldReads',
-    'cold_reads_total',
-    'Fetch responses that waited for a disk read, because their records were not in the page cache.',
-  ],
+  ['coldReads', 'cold_reads_total', 'Fetch responses that missed the page cache, and waited for the disk.'],
   ['coldReadBytes', 'cold_read_bytes_total', 'Bytes read from disk for consumers that lag behind the page cache.'],
   ['appendedBatches', 'appended_batches_total', 'Record batches appended to partition logs.'],
   ['appendedRecords', 'appended_records_total', 'Records appended to partition logs.'],
@@ -96,35 +92,31 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   [
     'throttledSentBytes',
     'throttled_sent_bytes_total',
-    'Bytes sent to followers under the leader replication throttle (leader.replication.throttled.rate).',
+    'Bytes sent to followers under leader.replication.throttled.rate.',
   ],
   [
     'throttledReceivedBytes',
     'throttled_received_bytes_total',
-    'Bytes fetched from leaders under the follower replication throttle (follower.replication.throttled.rate).',
+    'Bytes fetched from leaders under follower.replication.throttled.rate.',
   ],
-  ['isrShrinks', 'isr_shrinks_total', 'Times that a follower left the ISR of a partition that this broker leads.'],
-  [
-    'isrExpansions',
-    'isr_expansions_total',
-    'Times that a follower joined the ISR of a partition that this broker leads.',
-  ],
+  ['isrShrinks', 'isr_shrinks_total', 'Followers that left the ISR of a led partition.'],
+  ['isrExpansions', 'isr_expansions_total', 'Followers that joined the ISR of a led partition.'],
   [
     'droppedRecords',
     'dropped_records_total',
-    'Records that this broker has truncated because a new leader lacks them, and that may have been acknowledged.',
+    'Possibly acknowledged records that were truncated because a new leader lacks them.',
   ],
   [
     'journalGroups',
     'journal_groups_total',
-    'Journal writes. One write and its fsync cover the batches of all partitions of the shard.',
+    'Journal writes. Each, with its fsync, covers all partitions of the shard.',
   ],
   ['journalBytes', 'journal_bytes_total', 'Bytes written to the journal.'],
   ['drainedBytes', 'drained_bytes_total', 'Bytes drained from memory to segment files.'],
   [
     'directBytes',
     'direct_bytes_total',
-    'Bytes written straight to segment files, without a copy in the journal: topics with millrace.durability=os, and batches that are written once.',
+    'Bytes written to segment files without the journal: topics with millrace.durability=os, and batches that are written once.',
   ],
   ['uncachedBytes', 'uncached_bytes_total', 'Bytes written to segment files bypassing the page cache.'],
   [
@@ -144,9 +136,9 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   [
     'unreadBytes',
     'unread_deleted_bytes_total',
-    'Bytes that retention or compaction deleted before the groups of a retention hold had read them, because the hold reached its limit.',
+    'Bytes that retention or compaction deleted unread, because a retention hold reached its limit.',
   ],
-  ['scrubbedBytes', 'scrubbed_bytes_total', 'Bytes of segments that the scrubber read to verify their checksums.'],
+  ['scrubbedBytes', 'scrubbed_bytes_total', 'Bytes of segments whose checksums the scrubber verified.'],
   [
     'damagedSegments',
     'damaged_segments_total',
@@ -163,21 +155,13 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   ],
   ['ticks', 'event_loop_ticks_total', "Iterations (ticks) of the shard's event loop."],
   ['shareAcquiredRecords', 'share_acquired_records_total', 'Records delivered to members of share groups.'],
-  [
-    'shareRedeliveries',
-    'share_redeliveries_total',
-    'Records delivered to a share group that had been delivered to it before.',
-  ],
+  ['shareRedeliveries', 'share_redeliveries_total', 'Records delivered to a share group again.'],
   [
     'shareLockTimeouts',
     'share_lock_timeouts_total',
     'Records whose acquisition lock ended before they were acknowledged.',
   ],
-  [
-    'shareDeadLetters',
-    'share_dead_letters_total',
-    'Records of share groups that were appended to a dead-letter topic.',
-  ],
+  ['shareDeadLetters', 'share_dead_letters_total', 'Records appended to a dead-letter topic.'],
   [
     'shareLostRecords',
     'share_lost_records_total',
@@ -315,7 +299,7 @@ export class BrokerMetrics {
       ),
       counter(
         'share_acknowledgements_total',
-        'Records that members of share groups have acknowledged, by the type of the acknowledgement.',
+        'Records that members of share groups have acknowledged.',
         ACKNOWLEDGE_TYPES.map((type) => ({
           labels: { type },
           value: snapshots.reduce((sum, each) => sum + each[`shareAcknowledgements:${type}`], 0),
@@ -323,7 +307,7 @@ export class BrokerMetrics {
       ),
       gauge(
         'fetch_sessions',
-        'Fetch sessions of consumers. Their sum over all shards is limited by max.incremental.fetch.session.cache.slots.',
+        'Fetch sessions of consumers. max.incremental.fetch.session.cache.slots limits their sum.',
         samplesOf('fetchSessions'),
       ),
       gauge('share_sessions', 'Open sessions of members of share groups.', samplesOf('shareSessions')),
@@ -341,7 +325,7 @@ export class BrokerMetrics {
     return [
       histogram(
         'request_seconds',
-        'Total time of a request, from its arrival until its response is sent, with a resolution of one tick of the event loop.',
+        'Time from the arrival of a request until its response is sent, to one tick of the event loop.',
         apis.map(({ key, name }) => ({ labels: { api: name }, ...of(HISTOGRAM.request + key) })),
       ),
       histogram(
@@ -360,7 +344,7 @@ export class BrokerMetrics {
     }))
     return counter(
       'request_errors_total',
-      'Error codes in responses, by API and error. Each partition of a response that has an error counts once.',
+      'Error codes in responses. Each partition with an error counts once.',
       counts,
     )
   }
@@ -371,7 +355,7 @@ export class BrokerMetrics {
     return [
       gauge(
         'shard_up',
-        `1 if the shard responded to this scrape within ${stateTimeoutMs} ms, else 0.`,
+        `1 if the shard responded to this scrape within ${stateTimeoutMs} ms.`,
         states.flatMap((state, shard) => ({ labels: { shard }, value: state === null ? 0 : 1 })),
       ),
       gauge(
@@ -391,12 +375,12 @@ export class BrokerMetrics {
       ),
       gauge(
         'groups_held_bytes',
-        'Memory that the group coordinators use for members, pending member ids and committed offsets.',
+        'Memory of members, pending member ids and committed offsets.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.groupHeldBytes })),
       ),
       gauge(
         'damaged_replicas',
-        'Damaged replicas: those that are being repaired, and those with lost records that no other replica has given.',
+        'Replicas under repair, or with lost records that no other replica has given.',
         up.flatMap(({ shard, state: { damage } }) => [
           { labels: { shard, state: 'repairing' }, value: damage.repairingCount },
           { labels: { shard, state: 'lost' }, value: damage.lostCount },
@@ -404,12 +388,12 @@ export class BrokerMetrics {
       ),
       gauge(
         'retention_held',
-        '1 if the wall clock has jumped or is wrong, so that time-based retention does not follow it, else 0.',
+        '1 if the wall clock has jumped or is wrong, so that time-based retention does not follow it.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.isRetentionHeld ? 1 : 0 })),
       ),
       gauge(
         'held_for_groups_bytes',
-        'Bytes that are due for deletion, but that a retention hold keeps for groups that have not read them.',
+        'Bytes due for deletion that a retention hold keeps for groups that have not read them.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.heldForGroups.bytes })),
       ),
       gauge(
@@ -419,12 +403,12 @@ export class BrokerMetrics {
       ),
       gauge(
         'disk_full',
-        '1 if produce requests are rejected because the disk has room only for records that are already acknowledged, else 0.',
+        '1 if produce requests are rejected because the disk has room only for acknowledged records.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.isDiskFull ? 1 : 0 })),
       ),
       gauge(
         'cleaner_dirty_bytes',
-        'Cleanable bytes of compacted topics that the log cleaner has not compacted yet.',
+        'Cleanable bytes that the log cleaner has not compacted yet.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.cleaning.dirtyBytes })),
       ),
       gauge(
@@ -471,7 +455,7 @@ export class BrokerMetrics {
       ),
       gauge(
         'arena_held_bytes',
-        'Bytes in use of the shard arena, the memory for requests, responses and recent batches.',
+        'Bytes in use of the shard arena.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.arenaHeldBytes })),
       ),
       gauge(
@@ -485,7 +469,7 @@ export class BrokerMetrics {
   #directories(): Family {
     return gauge(
       'log_directory_offline',
-      '1 if the log directory has failed and its partitions are offline, else 0.',
+      '1 if the log directory has failed and its partitions are offline.',
       this.#options.logDirectories.map(({ path, failure }) => ({
         labels: { directory: path },
         value: failure === null ? 0 : 1,

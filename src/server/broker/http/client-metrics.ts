@@ -19,8 +19,6 @@ export function clientMetrics(ofShards: readonly ClientMetrics[]): Family[] {
     counter('client_metric_total', 'The sum of the deltas of a counter that a client has pushed to this broker.', [
       ...sums.values(),
     ]),
-    counter('client_metrics_dropped_total', 'Values from clients that were dropped, to limit the number of series.', [
-      { value: dropped },
-    ]),
+    counter('client_metrics_dropped_total', 'Values from clients beyond the limit of series.', [{ value: dropped }]),
   ]
 }

@@ -13,7 +13,7 @@ export function lagMetrics(results: readonly ScrapedLags[], limits: GroupLagsLim
     ...summedLagMetrics(results, limits.groupLagSumsMax),
     gauge(
       'group_lags_age_seconds',
-      'Age of the lag metrics. It is 0 unless measuring them takes longer than a scrape may wait, and NaN while some are missing for that reason.',
+      'Age of the lag metrics: 0 unless measuring them outlasts a scrape, and NaN while that leaves some missing.',
       [{ value: ageMs / 1000 }],
     ),
   ]
@@ -42,12 +42,10 @@ function summedLagMetrics(results: readonly ScrapedLags[], countMax: number): Fa
   return [
     gauge(
       'group_topic_lag',
-      'Consumer lag of the group, summed over all partitions of the topic, however many they are. It is NaN if the lag of a partition is unknown.',
+      'Consumer lag, summed over all partitions. NaN if one is unknown.',
       sums.all.map(({ group, topic, records }) => ({ labels: { group, topic }, value: records })),
     ),
-    gauge('group_topic_lags_left_out', 'It is above 0 if sums of lag are omitted, to limit the number of series.', [
-      { value: leftOut },
-    ]),
+    gauge('group_topic_lags_left_out', 'Above 0 if sums of lag are omitted.', [{ value: leftOut }]),
   ]
 }
 
@@ -71,29 +69,23 @@ function partitionLagMetrics(results: readonly ScrapedLags[], countMax: number):
   return [
     gauge(
       'group_lag',
-      'Consumer lag: records between the committed offset of the group and the end of the partition. In a share group: records that are not settled.',
+      'Consumer lag: records after the committed offset. In a share group: records that are not settled.',
       known,
     ),
-    gauge(
-      'group_lag_unknown',
-      '1 in place of the consumer lag while the leader of the partition does not return its end offset. The label cause says why.',
-      unknown,
-    ),
+    gauge('group_lag_unknown', '1 in place of the lag while the leader does not return its end offset.', unknown),
     gauge(
       'group_data_loss_seconds',
-      'Time until retention may delete a record that the group has not consumed, at its current pace. It is absent if that never happens, and NaN if it is unknown.',
+      'Time until retention may delete a record that the group has not consumed, at its current pace. Absent if never. NaN is unknown.',
       shown.flatMap((lag) =>
         lag.secondsToLoss === Number.POSITIVE_INFINITY ? [] : { labels: labelled(lag), value: lag.secondsToLoss },
       ),
     ),
-    gauge('group_committed_offset', 'Committed offset of the group for the partition.', committed.map(offsetOf)),
+    gauge('group_committed_offset', 'Committed offset.', committed.map(offsetOf)),
     gauge(
       'share_start_offset',
       'First offset of the partition that the share group has not settled.',
       shared.map(offsetOf),
     ),
-    gauge('group_lags_left_out', 'Committed offsets whose lag metrics are omitted, to limit the number of series.', [
-      { value: leftOut },
-    ]),
+    gauge('group_lags_left_out', 'Committed offsets without series of lag.', [{ value: leftOut }]),
   ]
 }

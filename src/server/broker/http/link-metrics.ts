@@ -5,7 +5,7 @@ import { type Family, gauge } from '../../../base/observe/prometheus.ts'
 export function linkMetrics(nodeId: number, links: readonly FailingLink[]): Family {
   return gauge(
     'link_broken_seconds',
-    'For how long this broker has failed to reach another broker or a controller. A link that works has no sample.',
+    'How long this broker has failed to reach a broker or controller. A working link has no sample.',
     links.map(({ to, role, error, failingMs }) => ({
       labels: { from: nodeId, to, role, error },
       value: failingMs / 1000,

@@ -20,12 +20,12 @@ export function offsetMetrics(results: readonly AllPartitionOffsets[], countMax:
     ),
     gauge(
       'partition_high_watermark',
-      'High watermark of the partition: the offset up to which consumers may read.',
+      'Offset up to which consumers may read.',
       each(({ highWatermark }) => highWatermark),
     ),
     gauge(
       'partition_log_end_offset',
-      'Log end offset of the partition: the offset of the next record.',
+      'Offset of the next record.',
       each(({ logEndOffset }) => logEndOffset),
     ),
     gauge(
@@ -39,9 +39,7 @@ export function offsetMetrics(results: readonly AllPartitionOffsets[], countMax:
       each(({ sizeBytes }) => sizeBytes),
     ),
     ...replicaLags(results.flatMap(({ lags }) => lags).slice(0, countMax)),
-    gauge('partition_offsets_left_out', 'Partitions whose offset metrics are omitted, to limit the number of series.', [
-      { value: leftOut },
-    ]),
+    gauge('partition_offsets_left_out', 'Partitions without series of offsets.', [{ value: leftOut }]),
   ]
 }
 
@@ -51,7 +49,7 @@ function replicaLags(lags: readonly ReplicaLag[]): Family[] {
   return [
     gauge(
       'replica_lag',
-      'Records that a follower lags behind the log end offset of its leader. The leader reports it, and omits followers that are caught up.',
+      'Records that a follower lacks. Its leader reports it, unless it is caught up.',
       lags.map((lag) => ({ labels: labelled(lag), value: lag.records })),
     ),
     gauge(

@@ -41,7 +41,7 @@ export function partitionMetrics(
     ),
     faults(
       'under_min_isr_partitions',
-      'Under-replicated partitions whose ISR is smaller than min.insync.replicas, so that they reject acks=all.',
+      'Under-replicated partitions below min.insync.replicas, which reject acks=all.',
       underMinIsr,
     ),
     faults('offline_partitions', 'Partitions without a live leader.', offline),
@@ -54,5 +54,5 @@ export function partitionMetrics(
  */
 export function faultGauge(name: string, help: string, count: number, isLeaderHeard: boolean): Family {
   const value = count > 0 || isLeaderHeard ? count : Number.NaN
-  return gauge(name, `${help} NaN in place of 0 while this node has no contact with an active controller.`, [{ value }])
+  return gauge(name, `${help} NaN is unknown.`, [{ value }])
 }

@@ -14,9 +14,7 @@ export function queueMetrics(notices: readonly QueueNotice[]): Family {
     cause,
   }))
   const distinct = new Map(all.map((labels) => [JSON.stringify(labels), { labels, value: 1 }]))
-  return gauge(
-    'share_notice',
-    '1 while a share group is held up in a partition, or has lately lost records there. The label cause says how.',
-    [...distinct.values()],
-  )
+  return gauge('share_notice', '1 while a share group is held up in a partition, or has lately lost records there.', [
+    ...distinct.values(),
+  ])
 }

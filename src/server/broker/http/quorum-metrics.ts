@@ -32,7 +32,7 @@ export function quorumMetrics(
   const families = [
     one(
       'quorum_leader',
-      'Node id of the leader of the metadata quorum (the active controller), or -1 while this node has no contact with one.',
+      'Id of the active controller, or -1 while this node has no contact with one.',
       isLeaderHeard ? leaderId : -1,
     ),
     gauge(
@@ -42,7 +42,7 @@ export function quorumMetrics(
     ),
     gauge(
       'node_up',
-      `1 if a voter or registered broker has fetched metadata within the last ${SILENT_MS_MAX} ms, else 0. Only the active controller reports it.`,
+      `1 if a voter or registered broker has fetched metadata within the last ${SILENT_MS_MAX} ms. Only the active controller reports it.`,
       isActive ? nodesUp(description, brokers) : [],
     ),
     one('quorum_epoch', 'Current leader epoch of the metadata quorum.', epoch),
@@ -60,11 +60,9 @@ export function quorumMetrics(
         value: Math.max(0, quorum.endOffset - Math.max(0, endOffset)),
       })),
     ),
-    counter(
-      'quorum_elections_total',
-      'Leader elections of the metadata quorum that this node has seen since it started.',
-      [{ value: electionCount }],
-    ),
+    counter('quorum_elections_total', 'Elections of the metadata quorum that this node has seen.', [
+      { value: electionCount },
+    ]),
     counter(
       'unclean_elections_total',
       'Unclean leader elections: a partition got a leader that may lack acknowledged records.',
@@ -73,7 +71,7 @@ export function quorumMetrics(
     counter('controller_unclean_elections_total', 'Unclean elections that this node has decided.', [
       { value: uncleanElections.decidedCount },
     ]),
-    one('controller_active', '1 if this node is the active controller, else 0.', isActive ? 1 : 0),
+    one('controller_active', '1 if this node is the active controller.', isActive ? 1 : 0),
     one('brokers_registered', 'Registered brokers, fenced or not.', brokers.length),
     faultGauge(
       'brokers_fenced',

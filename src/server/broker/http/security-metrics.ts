@@ -28,7 +28,7 @@ export function securityMetrics({ counters, expiries, openListeners }: SecurityF
     counter('quota_throttled_seconds_total', 'Throttle time that client quotas imposed.', total('throttledMs', 1000)),
     gauge(
       'certificate_expiry_timestamp_seconds',
-      'Time at which the certificate of the listener expires, in seconds since 1970.',
+      'Expiry of the certificate, in seconds since 1970.',
       expiries.map(({ listener, wallMs }) => ({ labels: { listener }, value: wallMs / 1000 })),
     ),
     gauge(
