@@ -115,6 +115,11 @@ export interface Traffic {
   readonly outBytes: number
 }
 
+export interface RankedTraffic extends Traffic {
+  /** The moving average of the bytes in and out, per millisecond. */
+  readonly rate: number
+}
+
 /** Two reports of one run of a broker give rates. */
 export interface TrafficReport {
   /** It changes when the broker restarts. */

@@ -10,7 +10,7 @@ import type { Caller } from '../../base/model/caller.ts'
 import type { DamageReport, LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import type { LinkReport } from '../../base/model/health/links.ts'
-import type { RelocationReport, RelocationState, Traffic } from '../../base/model/private-calls.ts'
+import type { RankedTraffic, RelocationReport, RelocationState } from '../../base/model/private-calls.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { NodeLoad } from '../../base/observe/load.ts'
 import type { LogLevel } from '../../base/observe/log.ts'
@@ -194,8 +194,8 @@ export interface ControlContext extends RequestContext {
     | undefined
   /** It is null on a node without shards. */
   load(): NodeLoad | null
-  /** Resolves to the totals since the node's start, the lately busiest topic first. */
-  topicTraffic(): Promise<readonly Traffic[]>
+  /** Resolves to the totals since the node's start. A topic without traffic is left out. */
+  topicTraffic(): Promise<readonly RankedTraffic[]>
   readonly features: readonly ApiFeature<ControlContext>[]
   queueNotices(): Promise<readonly QueueNotice[]>
   readonly logLevel: { readonly current: LogLevel; set(level: LogLevel): void }

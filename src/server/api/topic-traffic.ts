@@ -2,8 +2,9 @@
 //
 // Invariant: no report has a topic that the caller may not describe.
 
+import { largestOf } from '../../base/lib/largest.ts'
 import { Operation } from '../../base/model/acl.ts'
-import type { Traffic, TrafficReport } from '../../base/model/private-calls.ts'
+import type { TrafficReport } from '../../base/model/private-calls.ts'
 import type { ControlContext } from './define-api.ts'
 import { isTopicAllowed, silently } from './permissions.ts'
 
@@ -15,9 +16,12 @@ export async function describeTraffic(context: ControlContext): Promise<TrafficR
   if (load === null) throw new Error('this node is not a broker')
 
   const rights = silently(context)
-  const topics: Traffic[] = []
-  for (const traffic of all) {
-    if (isTopicAllowed(rights, Operation.Describe, traffic.topic) && topics.push(traffic) === TOPICS_MAX) break
-  }
-  return { startedAtMs: load.startedAtMs, atMs: load.atMs, topics, isComplete: topics.length < TOPICS_MAX }
+  const allowed = all.filter(({ topic }) => isTopicAllowed(rights, Operation.Describe, topic))
+  const topics = largestOf(allowed, TOPICS_MAX, ({ rate }) => rate).map(({ topic, inBytes, inRecords, outBytes }) => ({
+    topic,
+    inBytes,
+    inRecords,
+    outBytes,
+  }))
+  return { startedAtMs: load.startedAtMs, atMs: load.atMs, topics, isComplete: allowed.length <= TOPICS_MAX }
 }

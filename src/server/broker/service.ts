@@ -1,7 +1,7 @@
 // A service is what a node runs beside its shards. services.ts has the list.
 
 import type { FailingLink } from '../../base/model/health/links.ts'
-import type { Traffic } from '../../base/model/private-calls.ts'
+import type { RankedTraffic } from '../../base/model/private-calls.ts'
 import type { Counters } from '../../base/observe/counters.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
@@ -40,7 +40,7 @@ export interface ServingNode {
   /** Returns the shards that run at this moment. */
   readonly shards: () => readonly ShardHandle[]
   /** See `NodeTraffic.collect`. */
-  readonly topicTraffic: () => Promise<readonly Traffic[]>
+  readonly topicTraffic: () => Promise<readonly RankedTraffic[]>
   readonly shared: Pick<SharedMemory, 'shards' | 'counters' | 'histograms' | 'errors'>
   /** The counters of each shard that the node may have, then those of the control thread. */
   readonly counters: readonly Counters[]

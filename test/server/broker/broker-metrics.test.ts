@@ -1,5 +1,6 @@
 // The metrics and the health check of a mock broker.
 import { describe, expect, test } from 'vitest'
+import { largestOf } from '../../../src/base/lib/largest.ts'
 import type { Traffic } from '../../../src/base/model/private-calls.ts'
 import { COUNTER } from '../../../src/base/observe/counters.ts'
 import { counter, render } from '../../../src/base/observe/prometheus.ts'
@@ -270,6 +271,13 @@ test('the members of the largest groups are counted, unless the id is too long f
 
 const written = (topic: string, inBytes: number): Traffic => ({ topic, inBytes, inRecords: 1, outBytes: 0 })
 
+test('the largest items are those of a full stable sort, at any limit', () => {
+  const items = [3, 0, 5, 3, 0, 9, 3].map((weight, place) => ({ weight, place }))
+  const sorted = items.toSorted((a, b) => b.weight - a.weight)
+  for (let countMax = 0; countMax <= items.length + 1; countMax++)
+    expect(largestOf(items, countMax, ({ weight }) => weight)).toEqual(sorted.slice(0, countMax))
+})
+
 describe('the series of topics', () => {
   const image = new MetadataImage()
   const records = ['a', 'b', 'c', 'd', 'e', 'f', 'elsewhere'].flatMap((name, i) => [
@@ -278,7 +286,8 @@ describe('the series of topics', () => {
   ])
   image.apply({ offset: 10, epoch: 1, records: [brokerRecord(1), brokerRecord(2), ...records] })
   const sized = (sizes: Record<string, number>) => shardWith({ topicSizes: async () => new Map(Object.entries(sizes)) })
-  const topicTraffic = async () => [written('f', 30), written('e', 20), written('d', 10)]
+  const topicTraffic = async () =>
+    [written('d', 10), written('f', 30), written('e', 20)].map((total) => ({ ...total, rate: total.inBytes }))
 
   test('keep the busiest, and the largest by their size on all shards', async () => {
     const shards = [sized({ a: 50, b: 40, f: 1 }), sized({ b: 40, c: 60, d: 2 })]
@@ -320,7 +329,7 @@ describe("a node's traffic", () => {
       world.nowMs += afterMs
       const totals = traffic.collect()
       calls.shift()!(taken)
-      return (await totals).map(({ topic, inBytes }) => `${topic} ${inBytes}`)
+      return largestOf(await totals, 9, ({ rate }) => rate).map(({ topic, inBytes }) => `${topic} ${inBytes}`)
     }
     return { traffic, calls, world, collect }
   }

@@ -6,9 +6,9 @@
 
 import { spaceOf } from '../../../base/lib/file-system-space.ts'
 import type { Calls } from '../../../base/lib/thread-calls.ts'
-import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
+import { clearTimeout, nextTurn, setTimeout } from '../../../base/lib/timers.ts'
 import { errorName } from '../../../base/model/error-codes.ts'
-import type { Traffic } from '../../../base/model/private-calls.ts'
+import type { RankedTraffic } from '../../../base/model/private-calls.ts'
 import { REBALANCE_CAUSES } from '../../../base/model/rebalance-causes.ts'
 import { ACKNOWLEDGE_TYPES, COUNTER, type CounterName, type Counters } from '../../../base/observe/counters.ts'
 import { ErrorCounts } from '../../../base/observe/error-counts.ts'
@@ -39,7 +39,7 @@ export interface BrokerMetricsOptions extends TopicMetricsOptions, LeaderMetrics
   /** Returns the shards that run at this moment. */
   readonly shards: () => readonly { readonly index: number; readonly shared: Shard }[]
   /** See `NodeTraffic.collect`. */
-  readonly topicTraffic: () => Promise<readonly Traffic[]>
+  readonly topicTraffic: () => Promise<readonly RankedTraffic[]>
   /** The counters and histograms of each shard that the node may have. */
   readonly counters: readonly Counters[]
   readonly histograms: readonly Histograms[]
@@ -196,6 +196,10 @@ export class BrokerMetrics {
       this.#collectWhole((shard) => shard.groupSizes()),
     ])
     const { image, minIsrOf, partitionOffsetsMax, groupSizesMax } = this.#options
+    // With very many topics each of these steps is long, so the quorum gets a turn between them.
+    await nextTurn()
+    const ofTopics = topicMetrics(traffic, sizes, this.#options)
+    await nextTurn()
     const quorum = this.#options.quorum?.()
     return [
       ...this.#counted(),
@@ -206,7 +210,7 @@ export class BrokerMetrics {
       queueMetrics(states.flatMap((state) => state?.queueNotices ?? [])),
       ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
       ...leaderMetrics(this.#options, quorum?.isLeaderHeard ?? true),
-      ...topicMetrics(traffic, sizes, this.#options),
+      ...ofTopics,
       ...(quorum?.families ?? []),
       ...(this.#options.security?.() ?? []),
       ...(await this.#ofFeatures(states)),

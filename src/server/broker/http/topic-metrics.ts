@@ -1,6 +1,7 @@
 // The metrics of the topics that have a replica on this broker. Pure.
 
-import type { Traffic } from '../../../base/model/private-calls.ts'
+import { largestOf } from '../../../base/lib/largest.ts'
+import type { RankedTraffic } from '../../../base/model/private-calls.ts'
 import { counter, type Family, gauge } from '../../../base/observe/prometheus.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
@@ -12,12 +13,9 @@ export interface TopicMetricsOptions {
   readonly topicsShownMax: number
 }
 
-/**
- * `traffic` has the busiest topic first. `shardSizes` has null for a shard that has not responded, and then no size is
- * shown, because any topic may lack a part.
- */
+/** `shardSizes` has null for a shard that has not responded. No size is shown then, as any may lack a part. */
 export function topicMetrics(
-  traffic: readonly Traffic[],
+  traffic: readonly RankedTraffic[],
   shardSizes: readonly (ReadonlyMap<string, number> | null)[],
   { image, nodeId, topicsShownMax }: TopicMetricsOptions,
 ): Family[] {
@@ -64,16 +62,12 @@ export function topicMetrics(
 /** The busiest get up to half of the places, and the largest of the others get the rest. */
 function busiestAndLargest(
   topics: readonly TopicImage[],
-  traffic: readonly Traffic[],
+  traffic: readonly RankedTraffic[],
   sizes: ReadonlyMap<string, number>,
   countMax: number,
 ): TopicImage[] {
-  const busiest = new Set(traffic.slice(0, Math.floor(countMax / 2)).map(({ topic }) => topic))
-  return topics
-    .map((topic) => ({ topic, rank: busiest.has(topic.name) ? Number.MAX_VALUE : (sizes.get(topic.name) ?? 0) }))
-    .sort((a, b) => b.rank - a.rank)
-    .slice(0, countMax)
-    .map(({ topic }) => topic)
+  const busiest = new Set(largestOf(traffic, Math.floor(countMax / 2), ({ rate }) => rate).map(({ topic }) => topic))
+  return largestOf(topics, countMax, ({ name }) => (busiest.has(name) ? Number.MAX_VALUE : (sizes.get(name) ?? 0)))
 }
 
 function sumOf(shardSizes: readonly ReadonlyMap<string, number>[]): Map<string, number> {

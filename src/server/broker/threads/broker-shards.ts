@@ -12,7 +12,7 @@ import {
   type LossRefusal,
 } from '../../../base/model/damage.ts'
 import type { StrandedPartition } from '../../../base/model/health/links.ts'
-import type { Traffic } from '../../../base/model/private-calls.ts'
+import type { RankedTraffic } from '../../../base/model/private-calls.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import { warnOfDamagedFile } from '../../../base/observe/damaged-file.ts'
 import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
@@ -188,7 +188,7 @@ export class BrokerShards {
   }
 
   /** See `NodeTraffic.collect`. */
-  async topicTraffic(): Promise<Traffic[]> {
+  async topicTraffic(): Promise<RankedTraffic[]> {
     return this.#traffic?.collect() ?? []
   }
 

@@ -4,8 +4,8 @@
 // that responds late adds its part later, and one that ends hands in its last.
 
 import type { Clock } from '../../../base/lib/env.ts'
-import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
-import type { Traffic } from '../../../base/model/private-calls.ts'
+import { clearTimeout, nextTurn, setTimeout } from '../../../base/lib/timers.ts'
+import type { RankedTraffic, Traffic } from '../../../base/model/private-calls.ts'
 
 const WAIT_MS_MAX = 1000
 /** Traffic of this age counts about a third in a topic's rank, so that a short pause does not end its series. */
@@ -22,14 +22,18 @@ export interface NodeTrafficOptions {
   readonly hasTopic: (name: string) => boolean
 }
 
-class Total {
+class Total implements RankedTraffic {
+  readonly topic: string
   inBytes = 0
   inRecords = 0
   outBytes = 0
-  /** The moving average of the bytes in and out, per millisecond. */
   rate = 0
   /** The bytes that `rate` has taken in. */
   ratedBytes = 0
+
+  constructor(topic: string) {
+    this.topic = topic
+  }
 }
 
 export class NodeTraffic {
@@ -44,19 +48,18 @@ export class NodeTraffic {
     this.#ratedAtMs = options.clock.nowMs()
   }
 
-  /** Resolves to the totals since the node's start, the lately busiest first. A topic without traffic is left out. */
-  async collect(waitMsMax = WAIT_MS_MAX): Promise<Traffic[]> {
+  /** Resolves to the totals since the node's start. A topic without traffic is left out. */
+  async collect(waitMsMax = WAIT_MS_MAX): Promise<RankedTraffic[]> {
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise((resolve) => {
       timer = setTimeout(resolve, waitMsMax)
     })
     await Promise.race([Promise.all(this.#options.shards().map((shard) => this.#take(shard))), timeout])
     clearTimeout(timer)
+    await nextTurn()
     this.#forgetDeleted()
     this.#rate()
-    return [...this.#totals]
-      .sort(([, a], [, b]) => b.rate - a.rate)
-      .map(([topic, { inBytes, inRecords, outBytes }]) => ({ topic, inBytes, inRecords, outBytes }))
+    return [...this.#totals.values()]
   }
 
   onShardEnded(last: readonly Traffic[]): void {
@@ -77,8 +80,11 @@ export class NodeTraffic {
 
   #add(taken: readonly Traffic[]): void {
     for (const { topic, inBytes, inRecords, outBytes } of taken) {
-      const total = this.#totals.get(topic) ?? new Total()
-      this.#totals.set(topic, total)
+      let total = this.#totals.get(topic)
+      if (total === undefined) {
+        total = new Total(topic)
+        this.#totals.set(topic, total)
+      }
       total.inBytes += inBytes
       total.inRecords += inRecords
       total.outBytes += outBytes

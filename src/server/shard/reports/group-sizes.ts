@@ -1,6 +1,7 @@
 // Chooses the groups whose members the metrics count. Pure. A shard chooses among its groups, and the control thread
 // among the choices of its shards.
 
+import { largestOf } from '../../../base/lib/largest.ts'
 import type { GroupSize } from '../../../groups/coordinator/groups/contract.ts'
 import { GROUP_ID_LENGTH_MAX } from './group-lags.ts'
 
@@ -11,9 +12,7 @@ export interface GroupSizes {
 }
 
 export function largestGroups(groups: readonly GroupSize[], countMax: number): GroupSizes {
-  const sizes = groups
-    .filter(({ group }) => group.length <= GROUP_ID_LENGTH_MAX)
-    .sort((a, b) => b.memberCount - a.memberCount)
-    .slice(0, countMax)
+  const labelled = groups.filter(({ group }) => group.length <= GROUP_ID_LENGTH_MAX)
+  const sizes = largestOf(labelled, countMax, ({ memberCount }) => memberCount)
   return { sizes, leftOut: groups.length - sizes.length }
 }
