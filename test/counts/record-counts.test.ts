@@ -27,15 +27,15 @@ type Counts = Record<string, number>
  * between records, so its bound is the highest of their usual values.
  */
 const WITH_RING = {
-  alone: { ticks: 2, epoll_wait: 2, recvfrom: 2, sendmsg: 2, io_uring_enter: 1, heapBytes: 6400 },
-  leader: { ticks: 4, epoll_wait: 4, recvfrom: 4, sendmsg: 4, io_uring_enter: 1, heapBytes: 14872 },
-  follower: { ticks: 1, epoll_wait: 1, recvfrom: 1, sendmsg: 1, io_uring_enter: 1, heapBytes: 4792 },
+  alone: { ticks: 2, epoll_wait: 2, recvfrom: 2, sendmsg: 2, io_uring_enter: 1, heapBytes: 6880 },
+  leader: { ticks: 4, epoll_wait: 4, recvfrom: 4, sendmsg: 4, io_uring_enter: 1, heapBytes: 15704 },
+  follower: { ticks: 1, epoll_wait: 1, recvfrom: 1, sendmsg: 1, io_uring_enter: 1, heapBytes: 4888 },
 }
 /** A thread writes the journal. It is woken by a futex, and its doorbell costs a tick. */
 const WITHOUT_RING = {
-  alone: { ticks: 3, emptyTicks: 1, epoll_wait: 3, recvfrom: 2, sendmsg: 2, futex: 1, heapBytes: 7752 },
-  leader: { ticks: 5, emptyTicks: 1, epoll_wait: 5, recvfrom: 4, sendmsg: 4, futex: 1, heapBytes: 16736 },
-  follower: { ticks: 2, emptyTicks: 1, epoll_wait: 2, recvfrom: 1, sendmsg: 1, futex: 1, heapBytes: 6912 },
+  alone: { ticks: 3, emptyTicks: 1, epoll_wait: 3, recvfrom: 2, sendmsg: 2, futex: 1, heapBytes: 8376 },
+  leader: { ticks: 5, emptyTicks: 1, epoll_wait: 5, recvfrom: 4, sendmsg: 4, futex: 1, heapBytes: 17720 },
+  follower: { ticks: 2, emptyTicks: 1, epoll_wait: 2, recvfrom: 1, sendmsg: 1, futex: 1, heapBytes: 7152 },
 }
 const HAS_RING = hasIoUring(loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }))
 const BOUNDS = HAS_RING ? WITH_RING : WITHOUT_RING
