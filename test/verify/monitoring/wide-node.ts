@@ -14,7 +14,8 @@ export async function checkWideNode(prometheus: Prometheus, port: number): Promi
   const client = await Client.connect(port)
   const batch = batchOf(['a', 'b', 'c'])
   const partitions = Array.from({ length: PARTITIONS }, (_, partition) => partition)
-  await createTopic(client, 'wide', PARTITIONS)
+  // Retention would delete the records of `batchOf`, whose timestamps are old.
+  await createTopic(client, 'wide', PARTITIONS, { 'retention.ms': '-1' })
   await produceAll(
     client,
     'wide',
