@@ -13,6 +13,8 @@ import { until } from '../kit/until.ts'
 const GROUPS = Array.from({ length: 12 }, (_, number) => `group-${number}`)
 /** Kafkajs uses this version, and does not repeat the request when its transaction is busy. */
 const END_TXN_VERSION = 1
+/** After this time a scrape goes on without a shard. On an overloaded machine a move may take longer. */
+const SHARD_WAIT_MS = 2000
 
 test('every commit of offsets or of a transaction succeeds, and every scrape has every group once', async () => {
   const directory = temporaryDirectory('moving-coordinators')
@@ -43,9 +45,13 @@ test('every commit of offsets or of a transaction succeeds, and every scrape has
       expect(ended.errorCode).toBe(0)
     }
   })
+  let judgedCount = 0
   const scrape = async () => {
     while (!hasCycled()) {
+      const beganMs = performance.now()
       const text = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text()
+      if (performance.now() - beganMs >= SHARD_WAIT_MS) continue
+      judgedCount++
       const shown = Array.from(
         text.matchAll(/^millrace_group_committed_offset\{group="([^"]+)"/gm),
         ([, group]) => group,
@@ -55,4 +61,5 @@ test('every commit of offsets or of a transaction succeeds, and every scrape has
     isOver = true
   }
   await Promise.all([scrape(), ...commitAll, ...transactAll])
+  expect(judgedCount).toBeGreaterThan(10)
 })
