@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/clients/protocol"
 )
 
 const readTimeout = 10 * time.Second
@@ -26,14 +28,14 @@ type reader struct {
 }
 
 // performReads performs the reads on stdin (see test/verify/transactions/reads.ts). Each must end before the log does.
-func performReads(p parameters) {
+func performReads(p protocol.Parameters) {
 	requested := map[reader][]span{}
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
 		var r reader
 		var q span
 		_, err := fmt.Sscan(lines.Text(), &r.level, &r.partition, &q.first, &q.count)
-		must(err)
+		protocol.Must(err)
 		requested[r] = append(requested[r], q)
 	}
 	var all sync.WaitGroup
@@ -41,17 +43,14 @@ func performReads(p parameters) {
 		all.Add(1)
 		go func() {
 			defer all.Done()
-			text := r.perform(p, spans)
-			out.Lock()
-			defer out.Unlock()
-			out.WriteString(text)
+			_, err := os.Stdout.WriteString(r.perform(p, spans))
+			protocol.Must(err)
 		}()
 	}
 	all.Wait()
-	must(out.Flush())
 }
 
-func (r reader) perform(p parameters, spans []span) string {
+func (r reader) perform(p protocol.Parameters, spans []span) string {
 	level := kgo.ReadUncommitted()
 	if r.level == "read_committed" {
 		level = kgo.ReadCommitted()

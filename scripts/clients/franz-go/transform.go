@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/clients/protocol"
 )
 
 const txnOffsetCommit = 28
@@ -21,12 +23,12 @@ type killer struct{ isDoomed *atomic.Bool }
 
 func (k killer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if key == txnOffsetCommit && k.isDoomed.Load() {
-		must(syscall.Kill(os.Getpid(), syscall.SIGKILL))
+		protocol.Must(syscall.Kill(os.Getpid(), syscall.SIGKILL))
 	}
 }
 
 // transform writes the squares of numbers: see ../lib/client.ts.
-func transform(p parameters) {
+func transform(p protocol.Parameters) {
 	isDoomed := new(atomic.Bool)
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
@@ -47,7 +49,7 @@ func transform(p parameters) {
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.WithHooks(killer{isDoomed}),
 	)
-	must(err)
+	protocol.Must(err)
 	stopping, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer cancel()
 	for transactions := 1; stopping.Err() == nil; {
@@ -55,11 +57,11 @@ func transform(p parameters) {
 		if len(records) == 0 {
 			continue
 		}
-		must(session.Begin())
+		protocol.Must(session.Begin())
 		hasFailed := false
 		for _, record := range records {
 			number, err := strconv.ParseInt(string(record.Value), 10, 64)
-			must(err)
+			protocol.Must(err)
 			square := []byte(strconv.FormatInt(number*number, 10))
 			produced := &kgo.Record{Topic: p.Output, Partition: record.Partition, Key: record.Value, Value: square}
 			session.Produce(context.Background(), produced, func(_ *kgo.Record, err error) {
@@ -69,11 +71,11 @@ func transform(p parameters) {
 				}
 			})
 		}
-		must(session.Client().Flush(context.Background()))
+		protocol.Must(session.Client().Flush(context.Background()))
 		isAborted := transactions%p.AbortEach == 0
 		transactions++
 		_, err = session.End(context.Background(), kgo.TransactionEndTry(!hasFailed && !isAborted))
-		must(err)
+		protocol.Must(err)
 	}
 	session.Close()
 }

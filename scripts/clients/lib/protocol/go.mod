@@ -1,0 +1,3 @@
+module millrace/clients/protocol
+
+go 1.26.0
