@@ -34,6 +34,8 @@ const ERRORS: Readonly<Record<string, readonly [login: RegExp, right: RegExp]>> 
   'confluent-python': [/SASL authentication error/, /Topic authorization failed/],
   aiokafka: [/SaslAuthenticationFailed|Unable to bootstrap|Unable to update metadata/, /TopicAuthorizationFailedError/],
   'franz-go': [/SASL_AUTHENTICATION_FAILED|unexpected data in oauth response/, /TOPIC_AUTHORIZATION_FAILED/],
+  sarama: [/SASL Authentication failed/, /not authorized to access this topic/],
+  'kafka-go': [/SASL Authentication Failed/, /Topic Authorization Failed/],
 }
 
 const options = {

@@ -7,7 +7,7 @@ import { librdkafkaSettings, type Security } from './security.ts'
 
 export const CLIENT_KEYS = [
   ...['apache-kafka', 'kcat', 'kafkajs', 'platformatic', 'confluent-javascript'],
-  ...['python-kafka', 'confluent-python', 'aiokafka', 'franz-go'],
+  ...['python-kafka', 'confluent-python', 'aiokafka', 'franz-go', 'sarama', 'kafka-go'],
 ]
 
 /** With `consumer` the coordinator assigns (KIP-848), and the broker's settings give the session timeout. */
