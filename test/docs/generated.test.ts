@@ -32,7 +32,7 @@ test('results of two commits, or a figure that a result lacks, stop the tables',
 test('every setting and topic config has one row, with its default', () => {
   const page = readPage('docs/settings.md')
   const rows = page.slice(0, page.indexOf('<!-- end of topic configs')).match(/^\| `[a-z0-9.]+` \|[^|]*\|/gm)!
-  const expected = [...DEFINITIONS.values(), ...topicConfigs.values()].map(
+  const expected = [...DEFINITIONS.values(), ...[...topicConfigs.values()].filter(({ isInternal }) => !isInternal)].map(
     ({ name, default: value }) => `| \`${name}\` | ${value ? `\`${value}\`` : ''} |`,
   )
   expect(rows.toSorted()).toEqual(expected.sort())

@@ -147,8 +147,7 @@ describe('malformed requests', () => {
     await untilClosedFor(framed(header(999, 0), Buffer.alloc(30)))
     await untilLogged(before, /API key 999/)
     const logged = await untilLogged(before, /must send OffsetCommit in version 2 or later\. Upgrade it/)
-    // Each of the shards has its own log.
-    expect(logged.length).toBeLessThanOrEqual(2)
+    expect(logged).toHaveLength(1)
   })
 
   test.each(cases)('%s', async (_name, bytes, pattern) => {

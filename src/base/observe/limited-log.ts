@@ -4,12 +4,13 @@
 // Each thread has one. Each level has its own limit, so that a flood of info lines hides no warning. The number of
 // dropped lines is logged at their level once the second is over, with the next line or by `logLeftOut`.
 
+import { textHash } from '../lib/text-hash.ts'
 import { HOUR_MS, SECOND_MS } from '../lib/units.ts'
 import type { Log } from './log.ts'
 
 const SELDOM_MS = 60_000
-/** With keys of up to 500 characters, these take a megabyte at most. */
-const ONCE_KEYS_MAX = 1000
+/** Two keys that share a slot are logged again and again, within the limit. */
+const ONCE_SLOTS = 1 << 14
 
 type Level = 'debug' | 'info' | 'warn' | 'error'
 type Fields = Readonly<Record<string, unknown>>
@@ -27,6 +28,10 @@ interface Repeated {
   leftOut: number
 }
 
+export function createOnceMemory(): SharedArrayBuffer {
+  return new SharedArrayBuffer(ONCE_SLOTS * Int32Array.BYTES_PER_ELEMENT)
+}
+
 export class LimitedLog {
   readonly #log: Log
   readonly #linesMax: number
@@ -38,13 +43,14 @@ export class LimitedLog {
     debug: { level: 'debug', lines: 0, leftOut: 0 },
   }
   readonly #repeated = new Map<string, Repeated>()
-  readonly #onceKeys = new Set<string>()
-  #onceEndsMs = Number.NEGATIVE_INFINITY
+  /** The hashes of what `writeOnce` has logged. */
+  #marks: Int32Array | undefined
   #secondEndsMs = Number.NEGATIVE_INFINITY
   #hasLeftOut = false
 
-  /** `linesMax` is the limit for each second and level. */
-  constructor(log: Log, linesMax: number, nowMs: () => number) {
+  /** `linesMax` is the limit for each second and level. Threads that share `onceMemory` do not repeat each other. */
+  constructor(log: Log, linesMax: number, nowMs: () => number, onceMemory?: SharedArrayBuffer) {
+    this.#marks = onceMemory && new Int32Array(onceMemory)
     this.#log = log
     this.#linesMax = linesMax
     this.#nowMs = nowMs
@@ -89,19 +95,17 @@ export class LimitedLog {
   }
 
   /**
-   * For what a client repeats with each connection. Logs one line for a `key` in an hour. The key may come from a
-   * client, and must be short.
+   * For what a client repeats with each connection. Logs one line for a `key` in an hour.
    */
   writeOnce(key: string, level: Level, fields: () => Fields, message: string): void {
-    const nowMs = this.#nowMs()
-    if (nowMs >= this.#onceEndsMs || this.#onceKeys.size >= ONCE_KEYS_MAX) {
-      this.#onceKeys.clear()
-      this.#onceEndsMs = nowMs + HOUR_MS
-    }
-    if (this.#onceKeys.has(key)) return
+    this.#marks ??= new Int32Array(createOnceMemory())
+    const marks = this.#marks
+    const mark = textHash(`${Math.floor(this.#nowMs() / HOUR_MS)} ${key}`) | 0
+    const slot = (mark >>> 0) % marks.length
+    if (marks[slot] === mark) return
     // A line that is left out is tried again the next time.
     const written = () => {
-      this.#onceKeys.add(key)
+      marks[slot] = mark
       return fields()
     }
     this.write(level, written, message)

@@ -373,7 +373,7 @@ export class Requests {
     const fields = this.#fieldsOf(connection)
     const remedy =
       `The client is too old: it must send ${api.name} in version ${api.minVersion} or later. ` +
-      'Upgrade it, or raise the Kafka version that it is configured for'
+      'Upgrade it. With some clients it is enough to configure a later version of Kafka'
     const key = `${apiKey} ${connection.address} ${fields.clientId}`
     this.#log.writeOnce(key, 'warn', () => fields, `${reason}: the connection is closed. ${remedy}`)
     return false

@@ -10,6 +10,7 @@ import { createDescriptorHoldsMemory } from '../../base/memory/descriptor-holds.
 import { createCountersMemory } from '../../base/observe/counters.ts'
 import { createErrorCountsMemory } from '../../base/observe/error-counts.ts'
 import { createHistogramsMemory } from '../../base/observe/histograms.ts'
+import { createOnceMemory } from '../../base/observe/limited-log.ts'
 import { createRingMemory, ringIn } from '../../base/ring/descriptor.ts'
 import { createSleepMemory } from '../../base/ring/sleep.ts'
 import { createBudgetsMemory } from '../../cluster/quota/budgets.ts'
@@ -42,6 +43,8 @@ export interface SharedMemory {
   lease: SharedArrayBuffer
   /** Its one word seeds the hashes of queues' keys, which go from shard to shard. It is 0 until its first use. */
   keySeed: SharedArrayBuffer
+  /** See `LimitedLog.writeOnce`. */
+  loggedOnce: SharedArrayBuffer
   /** See `NodeTime`. */
   time: SharedArrayBuffer
   /** The kernel's ids of the threads that compute for each shard: see `helperThreadsOf`. */
@@ -78,6 +81,7 @@ export function createSharedMemory(
     budgets: createBudgetsMemory(),
     lease: createLeaseMemory(),
     keySeed: new SharedArrayBuffer(Uint32Array.BYTES_PER_ELEMENT),
+    loggedOnce: createOnceMemory(),
     time: createTimeMemory(),
     helperThreads: new SharedArrayBuffer(shards * HELPERS * 4),
     doorbells: new SharedArrayBuffer(threads * 4),

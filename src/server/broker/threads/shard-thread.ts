@@ -62,7 +62,8 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
   const native = loadNative()
   const env = envOf(data, native)
   const log = createLog({ level: settings['millrace.log.level'], thread: `shard-${shardIndex}` })
-  const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => env.clock.nowMs())
+  const linesMax = settings['millrace.log.client.lines.max']
+  const clientLog = new LimitedLog(log, linesMax, () => env.clock.nowMs(), data.shared.loggedOnce)
   let isNeeded = !data.isLate
   const onFatal = (error: Error): void => {
     // Only a start or a shutdown fails on a full disk, and its caller reports that. So does that of `openEmpty`.
