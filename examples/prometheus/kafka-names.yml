@@ -126,8 +126,11 @@ groups:
   # labels than `instance` and `pod` differ between your nodes, add them to each `without` of this group.
   - name: millrace-as-kafka-exporter
     rules:
+      # Without an active controller, it counts the brokers that respond.
       - record: kafka_brokers
-        expr: max without (instance, pod) (millrace:brokers_active)
+        expr: |
+          max without (instance, pod) (millrace:brokers_active)
+          or count without (instance, pod) (millrace_broker_leaders)
       - record: kafka_broker_info
         expr: max without (instance, pod) (millrace_broker_info)
       - record: kafka_topic_partitions
@@ -163,12 +166,16 @@ groups:
           max without (instance, pod, group) (label_replace(
             sum without (partition) (millrace_group_committed_offset) unless ignoring (group, topic) millrace_group_lags_left_out > 0,
             "consumergroup", "$1", "group", "(?s)(.*)"))
-      # Share groups have these two as well. An offline partition has no lag, and makes the sum NaN.
+      # Share groups have these two as well. An offline partition has no lag.
       - record: kafka_consumergroup_lag
         expr: |
           max without (instance, pod, group) (label_replace(millrace_group_lag, "consumergroup", "$1", "group", "(?s)(.*)"))
           or sum without (instance, pod, group) (label_replace(
             (millrace_group_topic_lag - sum without (partition) (millrace_group_lag) or millrace_group_topic_lag) > 0,
             "consumergroup", "$1", "group", "(?s)(.*)"))
+      # While a partition has no leader, its topic's sum is NaN, which would silence an alert. The known lags stand in.
       - record: kafka_consumergroup_lag_sum
-        expr: sum without (instance, pod, group) (label_replace(millrace_group_topic_lag, "consumergroup", "$1", "group", "(?s)(.*)"))
+        expr: |
+          sum without (instance, pod, group) (label_replace(
+            millrace_group_topic_lag >= 0 or sum without (partition) (millrace_group_lag),
+            "consumergroup", "$1", "group", "(?s)(.*)"))
