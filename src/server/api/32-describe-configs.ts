@@ -11,6 +11,7 @@ import { SUBSCRIPTION_CONFIGS } from '../../base/config/metric-subscriptions.ts'
 import { replicationRates } from '../../base/config/replication-rates.ts'
 import { canonicalText, type KeyFacts, type ValueType } from '../../base/config/values.ts'
 import { Operation } from '../../base/model/acl.ts'
+import { nodesLacking } from '../../base/model/capabilities/cluster.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { SOFTWARE_THAT_TRUSTS_SOURCES } from '../../base/model/protocol-values.ts'
 import {
@@ -52,6 +53,7 @@ const typeNumbers: Readonly<Record<ValueType, number>> = {
 
 export const describeConfigs = defineControlApi(describeConfigsCodec, (request, context) => {
   const brokerConfigs = effectiveConfigs(context)
+  const isGuarded = guardsOwnConfigs(context)
   return {
     results: firstOfEach(request.resources).map((resource): DescribeConfigsResult => {
       const described = describe(resource, context, brokerConfigs)
@@ -59,7 +61,7 @@ export const describeConfigs = defineControlApi(describeConfigsCodec, (request, 
       if ('code' in described) return { ...errorFields(described), resourceType, resourceName, configs: [] }
       const configs = described.filter(isWanted(resource)).map((config) => {
         const asked = withOptions(config, request)
-        if (context.clientSoftware === SOFTWARE_THAT_TRUSTS_SOURCES) return asked
+        if (!isGuarded) return asked
         const shown = forGenericTools(asked)
         // The synonyms are then the only sign that the config is set.
         return shown.configSource === asked.configSource ? shown : { ...shown, synonyms: config.synonyms }
@@ -68,6 +70,13 @@ export const describeConfigs = defineControlApi(describeConfigsCodec, (request, 
     }),
   }
 })
+
+/** An earlier controller would delete what a tool leaves out because it was described as read-only or as a default. */
+function guardsOwnConfigs({ clientSoftware, image, quorum }: ControlContext): boolean {
+  if (clientSoftware === SOFTWARE_THAT_TRUSTS_SOURCES) return false
+  const voters = quorum().voters.map(({ id }) => id)
+  return nodesLacking('guardedConfigs', image, voters).length === 0
+}
 
 /** Drops duplicate resources, or a small request could demand a huge response. */
 function firstOfEach(resources: readonly DescribeConfigsResource[]): DescribeConfigsResource[] {

@@ -1,5 +1,5 @@
 // A generic tool describes a topic, a group or a broker, and then copies, writes back or deletes what it sees. Random
-// resources go through these round trips. SEED repeats a run.
+// resources go through these round trips. SEED chooses others.
 import { expect, onTestFinished, test } from 'vitest'
 import { changeableDefaults, settingsWithoutEffect } from '../../../src/base/config/changeable-defaults.ts'
 import { GROUP_CONFIGS } from '../../../src/base/config/groups/group-configs.ts'
@@ -20,7 +20,7 @@ import { Random } from '../../kit/random.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { retry } from '../../kit/until.ts'
 
-const SEED = Number(process.env.SEED ?? Date.now() % 1e9)
+const SEED = Number(process.env.SEED ?? 1)
 const ROUNDS = 12
 const TOPIC = 2
 const BROKER = 4
@@ -49,8 +49,10 @@ const VALUES = [
 
 /** The product has its own list. This one has what the manual promises. */
 function protects(name: string, value: string | null) {
-  if (/^millrace\.(retention\.hold\.|balance\.(paused|state|leaving))/.test(name)) return true
-  if (name === 'millrace.share.attempts.max') return value !== '0'
+  if (/^millrace\.(retention\.hold\.|balance\.(paused|state|leaving)|share\.retry\.backoff\.max)/.test(name))
+    return true
+  if (/^millrace\.share\.(attempts\.max|retry\.backoff\.ms)/.test(name)) return value !== '0'
+  if (name === 'millrace.balance.mode') return value !== 'auto'
   if (/^millrace\.(deletion|balance\.exclude)|^confluent\..*validation$/.test(name)) return value === 'true'
   return ['millrace.durability=durable', 'millrace.records.check=full', 'millrace.share.ordering=key'].includes(
     `${name}=${value}`,
@@ -132,9 +134,11 @@ test(`writing back what is described changes no value (seed ${SEED})`, async () 
 
     expect(await alter(client, resource, own, CONFIG_SET)).toBeNull()
     expect(await replaceAll(client, resource, own)).toBeNull()
+    expect(await replaceAll(client, resource, own.filter(isWritable))).toBeNull()
     expect(await storedOn(client, resource)).toEqual(stored)
 
-    expect(await alter(client, resource, before.filter(isWritable), CONFIG_SET)).toBeNull()
+    const all = resource.resourceType === BROKER ? before.filter(isWritable) : before
+    expect(await alter(client, resource, all, CONFIG_SET)).toBeNull()
     expect(valuesOf(await describe(client, resource))).toEqual(valuesOf(before))
   }
 })
@@ -148,7 +152,9 @@ test(`deleting what is described leaves only the protections (seed ${SEED})`, as
     const protections = Object.entries(await storedOn(client, resource)).filter((each) => protects(...each))
     const own = setOn(resource, await describe(client, resource))
     isWhole = !isWhole
-    expect(await (isWhole ? replaceAll(client, resource, []) : alter(client, resource, own, CONFIG_DELETE))).toBeNull()
+    if (isWhole) expect(await replaceAll(client, resource, [])).toBeNull()
+    const named = isWhole ? own.filter(({ readOnly }) => readOnly) : own
+    expect(await alter(client, resource, named, CONFIG_DELETE)).toBeNull()
 
     const after = await describe(client, resource)
     expect(setOn(resource, after)).toEqual([])

@@ -3,7 +3,7 @@
 //
 // - DescribeConfigs calls each of them read-only, so no tool passes it on to Apache Kafka, which would refuse it.
 // - It calls a protection a default, so no tool takes it for drift. Its first synonym has the true source.
-// - A request that replaces all configs of a resource keeps the protections that it does not name.
+// - A request that replaces all configs of a resource keeps those of them that it does not name.
 
 import { ATTEMPTS_LIMIT } from '../../model/acknowledge-type.ts'
 import { BALANCE_EXCLUDE, BALANCE_PAUSED, brokerStates } from '../balance-definitions.ts'
@@ -30,6 +30,9 @@ const PROTECTIONS: ReadonlyMap<string, Protects> = new Map([
   ['confluent.value.schema.validation', is('true')],
   ['millrace.share.ordering', is('key')],
   [ATTEMPTS_LIMIT, (text) => Number(text) > 0],
+  ['millrace.share.retry.backoff.ms', (text) => Number(text) > 0],
+  ['millrace.share.retry.backoff.max.ms', always],
+  ['millrace.balance.mode', (text) => text !== 'auto'],
   [BALANCE_EXCLUDE, is('true')],
   [BALANCE_PAUSED, always],
   ...Array.from(brokerStates.keys(), (name) => [name, always] as const),

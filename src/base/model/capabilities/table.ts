@@ -372,6 +372,12 @@ export const CAPABILITIES = {
     holder: 'the broker that is asked',
     instead: 'The console shows no traffic of its topics',
   },
+  guardedConfigs: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'every node',
+    instead: "Kafka's tools take millrace's own configs for ordinary ones",
+  },
   manyAttempts: {
     since: '0.6.0',
     isInKafka: false,

@@ -9,7 +9,7 @@ import {
   settingsWithoutEffect,
 } from '../../../base/config/changeable-defaults.ts'
 import { PROTECTED_DEFAULT } from '../../../base/config/protection/deletion-protection.ts'
-import { isProtection } from '../../../base/config/protection/own-configs.ts'
+import { isUnknownToKafka } from '../../../base/config/protection/own-configs.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { MIN_INSYNC_REPLICAS } from '../../../base/model/protocol-values.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
@@ -40,7 +40,7 @@ function alter(
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.of(RESOURCE_BROKER, resourceName) ?? new Map()
-  const after = new Map(isWhole ? [...before].filter(([name, value]) => isProtection(name, value)) : before)
+  const after = new Map(isWhole ? [...before].filter(([name]) => isUnknownToKafka(name)) : before)
   for (const change of changes) {
     const error = applyChange(
       change,

@@ -10,7 +10,7 @@ import {
 } from '../../../base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS, validateGroupConfig, validateGroupConfigs } from '../../../base/config/groups/group-configs.ts'
 import { SUBSCRIPTION_CONFIGS, subscriptionOf } from '../../../base/config/metric-subscriptions.ts'
-import { isProtection } from '../../../base/config/protection/own-configs.ts'
+import { isUnknownToKafka } from '../../../base/config/protection/own-configs.ts'
 import { ATTEMPTS_LIMIT } from '../../../base/model/acknowledge-type.ts'
 import { nodesLacking } from '../../../base/model/capabilities/cluster.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -84,9 +84,8 @@ function alterAll(
   const room = new Room(state)
   const alter = ({ name, changes }: ConfigChanges): ApiError | null => {
     const before = state.image.configs.of(type, name) ?? new Map<string, string>()
-    // These are not described as the resource's own, so only a request that names one removes it.
-    const isKept = ([key, value]: [string, string]) =>
-      definitions.has(key) ? isProtection(key, value) : !isSetterConfig(key)
+    // These are not described as the resource's own and writable, so only a request that names one removes it.
+    const isKept = ([key]: [string, string]) => !isSetterConfig(key) && (isUnknownToKafka(key) || !definitions.has(key))
     const after = new Map(isWhole ? [...before].filter(isKept) : before)
     const unapplied = changes
       .map((change) => applyChange(change, after, definitions.get(change.name)))

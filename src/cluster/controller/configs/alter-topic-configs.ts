@@ -1,12 +1,12 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
 // error leaves that topic unchanged, and does not affect the others. Pure.
-import { isProtection } from '../../../base/config/protection/own-configs.ts'
+import { isUnknownToKafka } from '../../../base/config/protection/own-configs.ts'
 import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
-import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
+import type { ApiError, CommandOf, ConfigChange, ConfigChanges, ResultOf } from '../commands.ts'
 import { validateProtecting } from '../deletion-protection.ts'
 import { clearedBy } from '../eligible-replicas.ts'
 import { Room } from '../limits/room.ts'
@@ -35,7 +35,7 @@ function alter(
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.ofTopic(name) ?? new Map()
   const after = new Map(isWhole ? [...before].filter(isKeptUnlessNamed) : before)
-  for (const change of changes) {
+  for (const change of changes.filter((each) => !isManagedDefault(each, before))) {
     const error = applyChange(change, after, topicConfigs.get(change.name))
     if (error !== null) return error
   }
@@ -52,9 +52,15 @@ function alter(
   return refusal
 }
 
-/** A client that replaces all configs cannot know of these, since they are not described as the topic's own. */
-function isKeptUnlessNamed([name, value]: [string, string]): boolean {
-  return isProtection(name, value) || !topicConfigs.has(name) || topicConfigs.get(name)!.isManaged === true
+/** A client that replaces all configs may leave these out, since they are not described as writable. */
+function isKeptUnlessNamed([name]: [string, string]): boolean {
+  return isUnknownToKafka(name) || !topicConfigs.has(name)
+}
+
+/** Only a command sets such a config, but a tool may write back the default that it was told. */
+function isManagedDefault({ name, operation, value }: ConfigChange, before: ResourceConfigs): boolean {
+  const definition = topicConfigs.get(name)
+  return definition?.isManaged === true && operation === 'set' && !before.has(name) && value === definition.default
 }
 
 function validateName(name: string): ApiError | null {
