@@ -83,7 +83,9 @@ function stagedFamilies(): Promise<Family[]> {
       dropped: 0,
     }),
     partitionOffsets: async () => ({
-      offsets: [{ ...at, durableOffset: 1, highWatermark: 1, logEndOffset: 1, logStartOffset: 0, sizeBytes: 1 }],
+      offsets: [
+        { ...at, isLed: true, durableOffset: 1, highWatermark: 1, logEndOffset: 1, logStartOffset: 0, sizeBytes: 1 },
+      ],
       lags: [{ ...at, replica: 2, records: 1, ms: 1 }],
       leftOut: 0,
     }),

@@ -159,13 +159,23 @@ test('the sums of lag add up over the shards, and an unknown one is NaN', async 
   ])
 })
 
-test('offsets and sizes are shown for a limited number of partitions', async () => {
+test('offsets and sizes are shown for a limited number of partitions, the led ones first', async () => {
   const offsets = (partition: number, durableOffset: number, highWatermark: number, logEndOffset: number) => {
-    return { topic: 'orders', partition, durableOffset, highWatermark, logEndOffset, logStartOffset: 2, sizeBytes: 80 }
+    const isLed = partition < 2
+    return {
+      topic: 'orders',
+      partition,
+      isLed,
+      durableOffset,
+      highWatermark,
+      logEndOffset,
+      logStartOffset: 2,
+      sizeBytes: 80,
+    }
   }
   const shard = (all: ReturnType<typeof offsets>[], leftOut: number) =>
     shardWith({ partitionOffsets: () => Promise.resolve({ offsets: all, lags: [], leftOut }) })
-  const shards = [shard([offsets(0, 4, 9, 10)], 5), late, shard([offsets(1, 7, 7, 7), offsets(2, 1, 1, 1)], 0)]
+  const shards = [shard([offsets(0, 4, 9, 10)], 5), late, shard([offsets(2, 1, 1, 1), offsets(1, 7, 7, 7)], 0)]
   const text = await stage({ shards }).metrics.text()
   expect(linesOf(text, 'millrace_partition_')).toEqual([
     'millrace_partition_durable_offset{topic="orders",partition="0"} 4',

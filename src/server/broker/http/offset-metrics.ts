@@ -5,7 +5,7 @@ import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../../sh
 
 export function offsetMetrics(results: readonly AllPartitionOffsets[], countMax: number): Family[] {
   const all = results.flatMap(({ offsets }) => offsets)
-  const shown = all.slice(0, countMax)
+  const shown = all.toSorted((a, b) => Number(b.isLed) - Number(a.isLed)).slice(0, countMax)
   const leftOut = results.reduce((sum, result) => sum + result.leftOut, all.length - shown.length)
   const each = (shownOf: (offsets: PartitionOffsets) => number) =>
     shown.map((offsets) => {

@@ -6,6 +6,7 @@ import { sizeOf } from './log-sizes.ts'
 export interface PartitionOffsets {
   readonly topic: string
   readonly partition: number
+  readonly isLed: boolean
   readonly durableOffset: number
   readonly highWatermark: number
   readonly logEndOffset: number
@@ -33,11 +34,15 @@ export interface AllPartitionOffsets {
   readonly leftOut: number
 }
 
-/** Reports at most `countMax` partitions, and only those that ever had a record. */
+/**
+ * Reports at most `countMax` partitions, and only those that ever had a record. Those that the broker leads come first,
+ * so that the brokers together show as many as they can.
+ */
 export function partitionOffsets(logs: Iterable<LogSummary>, countMax: number, nowMs: number): AllPartitionOffsets {
-  const offsets: PartitionOffsets[] = []
+  const led: PartitionOffsets[] = []
+  const followed: PartitionOffsets[] = []
   const lags: ReplicaLag[] = []
-  let leftOut = 0
+  let count = 0
   for (const log of logs) {
     const { identity, durableOffset, highWatermark, endOffset, logStartOffset, partition: state } = log
     if (endOffset === 0) continue
@@ -45,19 +50,22 @@ export function partitionOffsets(logs: Iterable<LogSummary>, countMax: number, n
     for (const lag of state?.isr?.lags(endOffset, nowMs) ?? []) {
       if (lags.length < countMax && (lag.ms ?? LAG_MS_MIN) >= LAG_MS_MIN) lags.push({ topic, partition, ...lag })
     }
-    if (offsets.length === countMax) leftOut++
-    else {
-      const sizeBytes = sizeOf(log)
-      offsets.push({
-        topic,
-        partition,
-        durableOffset,
-        highWatermark,
-        logEndOffset: endOffset,
-        logStartOffset,
-        sizeBytes,
-      })
-    }
+
+    count++
+    const isLed = state?.isLeader ?? true
+    const offsets = isLed ? led : followed
+    if (offsets.length === countMax) continue
+    offsets.push({
+      topic,
+      partition,
+      isLed,
+      durableOffset,
+      highWatermark,
+      logEndOffset: endOffset,
+      logStartOffset,
+      sizeBytes: sizeOf(log),
+    })
   }
-  return { offsets, lags, leftOut }
+  const offsets = [...led, ...followed].slice(0, countMax)
+  return { offsets, lags, leftOut: count - offsets.length }
 }
