@@ -119,6 +119,7 @@ function faultyNode(): Promise<string> {
     features: FAILING_FEATURES,
   })
   counters.set(COUNTER.damagedSegments, 1)
+  counters.set(COUNTER.tooOldRequests, 1)
   counters.set(COUNTER.unreadBytes, 4096)
   return metrics.text()
 }

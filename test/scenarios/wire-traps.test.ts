@@ -248,22 +248,17 @@ inEveryWorld({}, (broker) => {
     expect(broker().failure).toBe(null)
   })
 
-  test('a zstd topic is fetched from v10 on, and earlier versions get an error', async () => {
+  test('a zstd topic is fetched in every version, as from Apache Kafka 4', async () => {
     const [client, ...others] = await broker().connectMany(3)
     await createTopic(client!, 'of-zstd', 6, { 'compression.type': 'zstd' })
     const partitions = [0, 1, 2, 3, 4, 5]
     for (const partition of partitions) await produce(client!, 'of-zstd', partition, zstdBatch())
     for (const each of [client!, ...others]) {
-      for (const [version, expected] of [
-        [4, ErrorCode.UnsupportedCompressionType],
-        [9, ErrorCode.UnsupportedCompressionType],
-        [10, ErrorCode.None],
-        [12, ErrorCode.None],
-      ] as const) {
+      for (const version of [4, 9, 10, 12]) {
         const offsets = partitions.map((partition) => [partition, 0] as const)
         const response = await fetchAll(each, 'of-zstd', offsets, { version })
         const results = response.partitions.map(({ errorCode, bytes }) => [errorCode, bytes.length > 0])
-        expect(results).toEqual(partitions.map(() => [expected, expected === ErrorCode.None]))
+        expect(results).toEqual(partitions.map(() => [ErrorCode.None, true]))
       }
     }
   })
