@@ -20,7 +20,6 @@ test('the format step, the log, its copies and its snapshots are private, and so
   const settings = {
     ...(await soleController()),
     'log.dirs': `${directory},${join(base, 'b')}`,
-    'metadata.log.max.record.bytes.between.snapshots': 1,
   }
   const withKeys = () =>
     (readdirSync(base, { recursive: true }) as string[])
@@ -43,11 +42,19 @@ test('the format step, the log, its copies and its snapshots are private, and so
   let broker = await startBroker({ directory, shards: 2, settings, tracer: WITHOUT_UMASK })
   onTestFinished(() => broker.kill())
   await setScramPassword(await Client.connect(broker.port), USER, 'another')
+  await broker.stop()
+  expect(withKeys().join()).toMatch(/\.log\.copy/)
+  expect(readable()).toEqual([])
+
+  // A snapshot may replace the log that has the keys, so it gets a run of its own.
+  const withSnapshots = { ...settings, 'metadata.log.max.record.bytes.between.snapshots': 1 }
+  broker = await startBroker({ directory, shards: 2, settings: withSnapshots, tracer: WITHOUT_UMASK })
+  await setScramPassword(await Client.connect(broker.port), USER, 'a third')
   await until(() =>
     readdirSync(join(directory, '__cluster_metadata-0')).some((name) => /[1-9]-.*checkpoint$/.test(name)),
   )
   await broker.stop()
-  expect(withKeys().join()).toMatch(/\.log\.copy/)
+  expect(withKeys().join()).toMatch(/[1-9]\d*-\d+\.checkpoint/)
   expect(readable()).toEqual([])
 
   for (const name of withKeys()) chmodSync(join(base, name), 0o644)
