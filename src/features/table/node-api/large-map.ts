@@ -1,6 +1,7 @@
 // A map by strings that stays responsive with millions of entries. Pure.
 //
 // V8 rehashes a whole Map when it grows, which stalls the event loop for a large one, and takes 2^24 entries at most.
+import { textHash } from '../../../base/lib/text-hash.ts'
 
 /** V8 rehashes this many entries in a few milliseconds. A smaller map costs nothing more than a plain one. */
 const FIRST_MAX = 1 << 16
@@ -16,6 +17,9 @@ export class LargeMap<Value> {
   /** It takes all keys until it is full for the first time, and no new one afterwards. */
   readonly #first = new Map<string, Value>()
   #parts: Map<string, Value>[] | null = null
+  /** A key is mostly set just after it was looked up. */
+  #lastKey: string | null = null
+  #lastMap = this.#first
 
   get(key: string): Value | undefined {
     return this.#mapOf(key).get(key)
@@ -39,9 +43,11 @@ export class LargeMap<Value> {
   }
 
   #mapOf(key: string): Map<string, Value> {
-    if (this.#parts === null || this.#first.has(key)) return this.#first
-    let hash = 0
-    for (let i = 0; i < key.length; i++) hash = (Math.imul(hash, 31) + key.charCodeAt(i)) | 0
-    return this.#parts[PART_OF_SLOT[Math.imul(hash, GOLDEN_RATIO) >>> 20]!]!
+    if (this.#parts === null) return this.#first
+    if (key === this.#lastKey) return this.#lastMap
+    const slot = Math.imul(textHash(key), GOLDEN_RATIO) >>> 20
+    this.#lastKey = key
+    this.#lastMap = this.#first.has(key) ? this.#first : this.#parts[PART_OF_SLOT[slot]!]!
+    return this.#lastMap
   }
 }
