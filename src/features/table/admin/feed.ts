@@ -117,7 +117,8 @@ export class Feed {
     const view = viewOf(bytes)
     const batch = { bytes }
     const lastOffset = batchLastOffset(view, 0)
-    const recordCount = this.#options.key === undefined ? batchRecordCount(view, 0) : 0
+    // A header may claim more records than its batch has bytes.
+    const recordCount = this.#options.key === undefined ? Math.min(batchRecordCount(view, 0), bytes.length) : 0
     for (let offset = lastOffset - recordCount + PART_RECORDS; offset < lastOffset; offset += PART_RECORDS)
       parts.push({ offset, key: null, isLast: false, batch })
     parts.push({ offset: lastOffset, key: null, isLast: true, batch })
