@@ -1,4 +1,4 @@
-// What one shard has counted of a topic's traffic. The counts belong to the shard and not to a partition, so they stay
+// Counts a topic's traffic on one shard. The counts belong to the shard and not to a partition, so they stay
 // when a partition leaves.
 
 export class TopicTraffic {

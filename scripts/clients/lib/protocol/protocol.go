@@ -1,4 +1,4 @@
-// What the clients' programs in Go share: their parameters, and the output that protocol.mjs describes.
+// Package protocol gives the clients' programs in Go their parameters, and the output that protocol.mjs describes.
 package protocol
 
 import (
