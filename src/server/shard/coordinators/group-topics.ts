@@ -3,7 +3,7 @@
 // Owner: the shard. With another hash, every move of a coordinator between Kafka and millrace would cost each group a
 // rebalance.
 
-import { requireLibrary } from '../../../base/lib/libraries.ts'
+import { xxh3 } from '../../../base/compression/xxh3.ts'
 import { Operation, ResourceType } from '../../../base/model/acl.ts'
 import type { Caller } from '../../../base/model/caller.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
@@ -11,8 +11,6 @@ import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf, type TopicView } from '../../../cluster/metadata/topics.ts'
 import type { Authorizer } from '../../../cluster/security/authorizer.ts'
 import { EMPTY_HASH, type GroupTopics, type TopicShape } from '../../../groups/coordinator/groups/contract.ts'
-
-let library: typeof import('@node-rs/xxhash') | undefined
 
 export class ImageTopics implements GroupTopics {
   readonly #image: ImageView
@@ -61,19 +59,27 @@ export class ImageTopics implements GroupTopics {
   /** Numbers are little-endian, the halves of the id too. A string is its UTF-16 units, and then its length. */
   #partsOf(topic: TopicView): Buffer[] {
     const { topicId, name } = topic
-    const partitions = Array.from(
-      { length: this.#image.topics.partitionCountOf(topic) },
-      (_, i) => partitionOf(topic, i)!,
-    )
-    const text = (value: string) => [Buffer.from(value, 'utf16le'), int(value.length)]
-    const ofPartitions = partitions.flatMap(({ replicas }, index) => {
-      const racks = replicas.flatMap((id) => this.#image.brokers.get(id)?.rack ?? []).sort()
-      return [int(index), ...racks.flatMap((rack) => [int(rack.length), ...text(rack)])]
-    })
-    return [Buffer.of(0), Buffer.from(topicId, 'base64url').swap64(), ...text(name), int(partitions.length)].concat(
-      ofPartitions,
-    )
+    const partitionCount = this.#image.topics.partitionCountOf(topic)
+    const parts = [Buffer.of(0), Buffer.from(topicId, 'base64url').swap64(), ...text(name), int(partitionCount)]
+    // Many partitions have the same replicas, and encoding their racks again would cost more than the hash.
+    const racksByReplicas = new Map<string, Buffer>()
+    for (let index = 0; index < partitionCount; index++) {
+      const { replicas } = partitionOf(topic, index)!
+      const key = replicas.join()
+      if (!racksByReplicas.has(key)) racksByReplicas.set(key, this.#racksOf(replicas))
+      parts.push(int(index), racksByReplicas.get(key)!)
+    }
+    return parts
   }
+
+  #racksOf(replicas: readonly number[]): Buffer {
+    const racks = replicas.flatMap((id) => this.#image.brokers.get(id)?.rack ?? []).sort()
+    return Buffer.concat(racks.flatMap((rack) => [int(rack.length), ...text(rack)]))
+  }
+}
+
+function text(value: string): Buffer[] {
+  return [Buffer.from(value, 'utf16le'), int(value.length)]
 }
 
 function int(value: number): Buffer {
@@ -83,8 +89,7 @@ function int(value: number): Buffer {
 }
 
 function hash(parts: readonly Buffer[]): Buffer {
-  library ??= requireLibrary<NonNullable<typeof library>>('@node-rs/xxhash')
   const bytes = Buffer.allocUnsafe(8)
-  bytes.writeBigUInt64LE(library.xxh3.xxh64(Buffer.concat(parts)))
+  bytes.writeBigUInt64LE(xxh3(Buffer.concat(parts)))
   return bytes
 }
