@@ -1,13 +1,15 @@
 // Locks a data directory against other brokers and engines, also those in other containers, and against Apache Kafka.
 //
 // There are two locks. One is Kafka's, on the file `.lock`, which every process that mounts the directory sees. It
-// needs the add-on, and a file system with locks. The other is a listening socket, named for the directory's device and
-// inode. It always works, but only within one network namespace. Both are released when
-// the process ends, however it ends.
-import { closeSync, openSync } from 'node:fs'
+// needs a file system with locks, and the add-on or macOS. The other is a listening socket, named for the directory's
+// device and inode. It always works, but only within one network namespace. Both are released when the process ends,
+// however it ends.
+import { closeSync, constants, openSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { DiskError } from './env.ts'
 import { listenLocally, localSocketPath } from './local-sockets.ts'
+import { isMacos } from './platform.ts'
+import { settleNames } from './real-env.ts'
 
 export class DirectoryInUseError extends Error {
   override name = 'DirectoryInUseError'
@@ -21,6 +23,8 @@ const HELD_BY_ANOTHER = ['EAGAIN', 'EACCES']
 const NOT_POSSIBLE = ['ENOSYS', 'EINVAL', 'ENOLCK', 'ENOTSUP']
 /** Errors from a directory that this process cannot write to. */
 const NOT_WRITABLE = ['EROFS', 'EACCES']
+/** With this flag of its open(2), macOS takes the lock of flock(2). Node has no name for it. */
+const O_EXLOCK = 0x20
 
 /**
  * Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. A `purpose` names
@@ -28,14 +32,17 @@ const NOT_WRITABLE = ['EROFS', 'EACCES']
  */
 export async function lockDirectory(path: string, lockFile: LockFile, purpose = ''): Promise<() => void> {
   const server = await lockName(path, purpose)
-  try {
-    const descriptor = lockPath(path, lockFile, purpose)
-    return () => {
-      if (descriptor !== null) closeSync(descriptor)
-      server.close()
-    }
-  } catch (error) {
+  let descriptor: number | null = null
+  const unlock = () => {
+    if (descriptor !== null) closeSync(descriptor)
     server.close()
+  }
+  try {
+    descriptor = isMacos ? lockPathOnMacos(path, purpose) : lockPath(path, lockFile, purpose)
+    if (purpose === '') await settleNames(path)
+    return unlock
+  } catch (error) {
+    unlock()
     throw error
   }
 }
@@ -68,6 +75,19 @@ function lockPath(path: string, lockFile: LockFile, purpose: string): number | n
     const { code, syscall } = error as NodeJS.ErrnoException
     if (syscall === 'fcntl' && HELD_BY_ANOTHER.includes(code!)) throw inUse(path)
     if ((syscall === 'fcntl' ? NOT_POSSIBLE : NOT_WRITABLE).includes(code!)) return null
+    throw new DiskError('lock', file, code!, error)
+  }
+}
+
+/** There the socket is a file that outlives a killed process, and two that replace it at once would both hold it. */
+function lockPathOnMacos(path: string, purpose: string): number | null {
+  const file = `${path}/${purpose}.lock`
+  try {
+    return openSync(file, constants.O_WRONLY | constants.O_CREAT | constants.O_NONBLOCK | O_EXLOCK)
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'EAGAIN') throw inUse(path)
+    if (NOT_POSSIBLE.includes(code!) || NOT_WRITABLE.includes(code!)) return null
     throw new DiskError('lock', file, code!, error)
   }
 }

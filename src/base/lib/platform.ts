@@ -2,6 +2,7 @@
 
 export const isLinux = process.platform === 'linux'
 export const isWindows = process.platform === 'win32'
+export const isMacos = process.platform === 'darwin'
 
 /** Bun lacks the functions of libuv that the add-on calls, and would crash. */
 const isBun = process.versions.bun !== undefined

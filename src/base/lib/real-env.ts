@@ -9,6 +9,7 @@ import { access, chmod, mkdir, stat } from './node-files.ts'
 import { isWindows } from './platform.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { setTimeout } from './timers.ts'
+import { finishChanges, onWindows } from './windows-disk.ts'
 
 const { O_RDWR, O_CREAT, O_DIRECT } = constants
 // The flags are tried in order until one opens. A file system without O_DIRECT returns EINVAL.
@@ -32,7 +33,7 @@ export function realEnv(): Env {
 
 /** This disk fsyncs log directories in turns with the broker's other threads. */
 export function realEnvInTurns(turns: DirectoryTurns, callsFor: CallsFor = () => nodeFiles): Env {
-  const disk = diskWith(callsFor)
+  const disk = onThisSystem(diskWith(callsFor))
   const syncDirectory = (path: string) => turns.sync(path, disk.syncDirectory)
   return { ...realEnv(), disk: { ...disk, syncDirectory } }
 }
@@ -72,8 +73,6 @@ const diskWith = (callsFor: CallsFor): Disk => ({
     throw diskError('open', path, failure)
   },
   async makePrivate(path) {
-    // Windows has access lists in place of modes, and a file inherits that of its folder.
-    if (isWindows) return
     await attempt('chmod', path, async () => {
       const { mode } = await stat(path)
       if ((mode & OF_OTHER_USERS) !== 0) await chmod(path, mode & ~OF_OTHER_USERS)
@@ -102,8 +101,6 @@ const diskWith = (callsFor: CallsFor): Disk => ({
     await attempt('remove', path, () => callsFor(path).remove(path))
   },
   async syncDirectory(path) {
-    // Windows cannot open a directory for an fsync.
-    if (isWindows) return
     const calls = callsFor(path)
     const directory = await attempt('open', path, () => calls.open(path, 'r'))
     try {
@@ -114,7 +111,17 @@ const diskWith = (callsFor: CallsFor): Disk => ({
   },
 })
 
-export const realDisk = diskWith(() => nodeFiles)
+const nodeDisk = diskWith(() => nodeFiles)
+export const realDisk = onThisSystem(nodeDisk)
+
+function onThisSystem(disk: Disk): Disk {
+  return isWindows ? onWindows(disk) : disk
+}
+
+/** Finishes the changes of names that a crash has interrupted. Only on Windows does one take several steps. */
+export async function settleNames(directory: string): Promise<void> {
+  if (isWindows) await finishChanges(nodeDisk, directory)
+}
 
 async function sizeOf(calls: FileCalls, path: string): Promise<number> {
   try {
