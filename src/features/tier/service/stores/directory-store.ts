@@ -6,7 +6,7 @@
 // Invariants:
 // - A put writes a temporary file, fsyncs it, renames it and fsyncs the directory. So a reader never sees half an
 //   object, and an object is durable when its put resolves. Replicas delete their segments on the strength of that.
-// - A conditional put compares and renames under a file lock, so only one of several racing writers wins.
+// - A conditional put compares and renames under a lock, so only one of several racing writers wins.
 // - The root is never created here, so that a missing mount does not look like an empty store. That works only if the
 //   root lies below the mount point, because an unmounted mount point still exists. `remove` does not check the root.
 
@@ -16,7 +16,7 @@ import { LIMITS } from '../../../../base/config/limits.ts'
 import type { DiskFile } from '../../../../base/lib/env.ts'
 import { mkdir, readdir, stat, statfs } from '../../../../base/lib/node-files.ts'
 import { realDisk as disk } from '../../../../base/lib/real-env.ts'
-import type { Native } from '../../../../base/native/contract.ts'
+import type { LockFolder } from './folder-lock.ts'
 import { type ByteRange, OBJECT_BYTES_MAX, type Store, type StoredObject } from './store.ts'
 
 /**
@@ -25,30 +25,22 @@ import { type ByteRange, OBJECT_BYTES_MAX, type Store, type StoredObject } from 
  */
 const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0x01021994]
 
-const LOCK_FILE = '.lock'
 /** A conditional put writes this temporary file. One name for each folder is enough, because of the lock. */
 const CONDITIONAL_TEMPORARY_FILE = '.next'
 
-/**
- * Taking the lock never blocks the thread, so a writer polls for it, for about ten seconds in all. Both values were
- * chosen, not measured: the lock is held for one small write, and a holder that hangs should become an error.
- */
-const LOCK_RETRY_MS = 5
-const LOCK_TRIES_MAX = 2000
-
 export class DirectoryStore implements Store {
   readonly #root: string
-  readonly #lockFile: Native['lockFile']
+  readonly #lockFolder: LockFolder
   readonly #logDirs: readonly string[]
   /** Whether the root is on the same device as a log directory. The first put finds that out. */
   #sharesDiskWithLogs: boolean | undefined
   /** Whether the root is on one of `LOCAL_FILE_SYSTEMS`. The first `openLocal` finds that out. */
   #isLocal: boolean | undefined
 
-  constructor(root: string, lockFile: Native['lockFile'], logDirs: readonly string[] = []) {
+  constructor(root: string, lockFolder: LockFolder, logDirs: readonly string[] = []) {
     this.#logDirs = logDirs
     this.#root = root
-    this.#lockFile = lockFile
+    this.#lockFolder = lockFolder
   }
 
   async put(key: string, bytes: Uint8Array, expectedEtag?: string | null): Promise<string | null> {
@@ -64,17 +56,15 @@ export class DirectoryStore implements Store {
       return ''
     }
 
-    // Closing the file releases the lock.
-    const lockFile = await disk.open(`${dirname(path)}/${LOCK_FILE}`, 'write')
+    const unlock = await this.#lockFolder(dirname(path))
     try {
-      await this.#lock(lockFile.descriptor)
       const current = await this.get(key)
       if (expectedEtag !== (current?.etag ?? null)) return null
 
       await replaceFile(path, `${dirname(path)}/${CONDITIONAL_TEMPORARY_FILE}`, bytes, bytesPerSync)
       return etagOf(bytes)
     } finally {
-      await lockFile.close()
+      await unlock()
     }
   }
 
@@ -170,18 +160,6 @@ export class DirectoryStore implements Store {
       if (error.code !== 'EEXIST') throw error
     })
     await disk.syncDirectory(this.#pathOf(parent))
-  }
-
-  async #lock(descriptor: number): Promise<void> {
-    for (let tries = 1; ; tries++) {
-      try {
-        return this.#lockFile(descriptor)
-      } catch (error) {
-        const isHeldByAnother = (error as NodeJS.ErrnoException).code === 'EAGAIN'
-        if (!isHeldByAnother || tries === LOCK_TRIES_MAX) throw error
-        await new Promise((resolve) => setTimeout(resolve, LOCK_RETRY_MS))
-      }
-    }
   }
 }
 

@@ -5,6 +5,7 @@ import { realDisk } from '../../../../base/lib/real-env.ts'
 import type { Native } from '../../../../base/native/contract.ts'
 import type { StoreSettings } from '../../config/resolve-tier.ts'
 import { DirectoryStore } from './directory-store.ts'
+import { folderLockOf } from './folder-lock.ts'
 import { MemoryStore } from './memory-store.ts'
 import { S3Store } from './s3-store.ts'
 import type { Store } from './store.ts'
@@ -15,12 +16,12 @@ import type { Store } from './store.ts'
  */
 export function openStore(
   settings: StoreSettings,
-  native: Pick<Native, 'crc32c' | 'lockFile'>,
+  native: Pick<Native, 'kind' | 'crc32c' | 'lockFile'>,
   logDirs?: readonly string[],
 ): Store {
   if (settings.kind === 's3') return new S3Store(settings, native.crc32c)
   if (settings.kind === 'memory') return new MemoryStore()
-  return new DirectoryStore(settings.path, native.lockFile, logDirs)
+  return new DirectoryStore(settings.path, folderLockOf(native, settings.isCreated), logDirs)
 }
 
 /**
