@@ -105,7 +105,7 @@ const heartbeatMs = settings['broker.heartbeat.interval.ms']
 const snapshots = new SnapshotThread(log)
 const identity = { path: directory, nodeId: 1, directoryId: newUuid(), clusterId: CLUSTER_ID }
 const plane = await ControlPlane.start({
-  ...planeOptions(settings, identity as Parameters<typeof planeOptions>[1], []),
+  ...planeOptions(settings, { metadata: identity, ignoresCase: false } as Parameters<typeof planeOptions>[1], []),
   // The quorum is this node alone.
   cluster: null,
   env,

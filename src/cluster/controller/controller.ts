@@ -11,6 +11,7 @@
 // parts. No record leaves this object unless it has been read back and applied: otherwise an UnstorableError is thrown.
 
 import { assert } from '../../base/lib/assert.ts'
+import { withoutCase } from '../../base/lib/letter-case.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import { copyRecordsFor } from '../metadata/config-copies.ts'
@@ -111,6 +112,7 @@ export class Controller implements ControllerState {
   readonly hints: BalanceHints = { recovering: [], full: [], unfit: [], recalled: [], returnsLeaders: false }
   readonly #epoch: number
   readonly #collisionKeys = new Map<string, string>()
+  readonly #namesWithoutCase = new Map<string, string>()
   #nextOffset: number
   #balanceMs: number
   #uncleanElectionMs: number
@@ -130,6 +132,12 @@ export class Controller implements ControllerState {
       topicCreated: ({ name }) => this.#collisionKeys.set(collisionKey(name), name),
       topicDeleted: ({ name }) => this.#collisionKeys.delete(collisionKey(name)),
     })
+    if (settings.ignoresCase) {
+      this.image.listen({
+        topicCreated: ({ name }) => this.#namesWithoutCase.set(withoutCase(name), name),
+        topicDeleted: ({ name }) => this.#namesWithoutCase.delete(withoutCase(name)),
+      })
+    }
     this.image.begin(committed)
     this.sessions = new BrokerSessions(settings.cluster?.sessionTimeoutMs ?? Infinity, this.image, nowMs)
     this.judge = new Judge(this.image, settings.cluster?.nodeId ?? NO_BROKER)
@@ -143,6 +151,10 @@ export class Controller implements ControllerState {
 
   collidingTopic(name: string): string | undefined {
     return this.#collisionKeys.get(collisionKey(name))
+  }
+
+  topicInAnyCase(name: string): string | undefined {
+    return this.#namesWithoutCase.get(withoutCase(name))
   }
 
   /** The last command has more parts. `nextPart` must make them all before anything else is decided. */

@@ -2,6 +2,7 @@
 // Pure.
 
 import { validateTopicConfigs } from '../../base/config/topic-configs.ts'
+import { withoutCase } from '../../base/lib/letter-case.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { METADATA_TOPIC } from '../../base/model/ids.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
@@ -36,6 +37,7 @@ export function createTopics(
   const plan: Plan = {
     records: [],
     created: new Map(),
+    createdWithoutCase: new Map(),
     firstPosition,
     partitionCount: 0,
     directories,
@@ -65,6 +67,7 @@ interface Plan {
   readonly firstPosition: number
   /** The names of the created topics, by collision key. */
   readonly created: Map<string, string>
+  readonly createdWithoutCase: Map<string, string>
   partitionCount: number
   readonly directories: DirectoryChoice
   readonly room: Room
@@ -103,6 +106,7 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
   }
 
   plan.created.set(collisionKey(name), name)
+  plan.createdWithoutCase.set(withoutCase(name), name)
   plan.partitionCount += assignment.length
   return {
     name,
@@ -127,9 +131,21 @@ function validateName(state: ControllerState, name: string, plan: Plan): ApiErro
     return { code: ErrorCode.TopicAlreadyExists, message: `Topic '${name}' already exists.` }
   }
   const existing = state.collidingTopic(name) ?? plan.created.get(collisionKey(name))
-  if (existing === undefined) return null
+  if (existing === undefined) return state.settings.ignoresCase ? validateCase(state, name, plan) : null
   const collision = `Topic '${name}' collides with existing topic: ${existing}`
   return { code: ErrorCode.InvalidTopicException, message: collision }
+}
+
+/** The broker's own topics count even before they exist, because it could not make them later. */
+function validateCase(state: ControllerState, name: string, plan: Plan): ApiError | null {
+  const folded = withoutCase(name)
+  const isReserved = folded !== name && (folded === METADATA_TOPIC || isInternalTopic(folded))
+  const existing = isReserved ? folded : (state.topicInAnyCase(name) ?? plan.createdWithoutCase.get(folded))
+  if (existing === undefined) return null
+  return {
+    code: ErrorCode.InvalidTopicException,
+    message: `Topic '${name}' collides with the topic '${existing}', because the broker's file system ignores letter case`,
+  }
 }
 
 function validateConfigs(configs: ReadonlyMap<string, string | null>): ApiError | null {

@@ -14,6 +14,8 @@ export interface ControllerSettings {
   readonly partitionCountDefault: number
   readonly replicationFactorDefault: number
   readonly deleteTopicEnable: boolean
+  /** This node's file system would give one directory to topics whose names differ only in letter case. */
+  readonly ignoresCase?: boolean
   /** This applies unless the metadata has a value for all brokers. */
   readonly protectsNewTopics?: boolean
   /** A command with more partitions is rejected before any memory is allocated for them. */
@@ -122,6 +124,8 @@ export interface ControllerState {
   readonly nextOffset: number
   /** Returns the existing topic whose name differs from this one at most in '.' and '_'. */
   collidingTopic(name: string): string | undefined
+  /** With `settings.ignoresCase`, returns the existing topic whose name differs from this one at most in case. */
+  topicInAnyCase(name: string): string | undefined
 }
 
 /**

@@ -127,7 +127,7 @@ class ControllerNode implements RunningNode {
     this.#listeners = listeners
     await this.#snapshots.load()
     const plane = await ControlPlane.start({
-      ...planeOptions(settings, directories.metadata, listeners.bound),
+      ...planeOptions(settings, directories, listeners.bound),
       env: this.#env,
       crc32c: native.crc32c,
       hasRunBefore: await directories.hasRunBefore(),

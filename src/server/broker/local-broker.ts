@@ -463,7 +463,7 @@ export class LocalBroker implements EngineBroker {
     }
     if (settings.cluster !== null) await this.#snapshots.load()
     const plane = await ControlPlane.start({
-      ...planeOptions(settings, metadata, this.#controllers?.bound ?? [], this.#run!.incarnationId),
+      ...planeOptions(settings, directories, this.#controllers?.bound ?? [], this.#run!.incarnationId),
       env: this.#env,
       crc32c: this.#native.crc32c,
       hasRunBefore: await directories.hasRunBefore(),

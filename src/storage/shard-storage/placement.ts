@@ -7,6 +7,7 @@
 // same shard.
 
 import { assert } from '../../base/lib/assert.ts'
+import { withoutCase } from '../../base/lib/letter-case.ts'
 
 /** The shards of a node, in ascending order. Each list has the first few of every log directory's shards. */
 export interface ShardSet {
@@ -33,6 +34,11 @@ export function firstShards(count: number): ShardSet {
 
 /** The shards that had the paths of a topic's partitions, by the log directory and the topic's name. */
 type VacatedPaths = Map<string, (number | undefined)[]>
+
+/** The second key is for a file system that ignores letter case, where any spelling of the name has the same path. */
+function vacatedKeys(directory: number, topic: string): string[] {
+  return [`${directory} ${topic}`, `${directory} ${withoutCase(topic)} in any case`]
+}
 
 /** The state that a new shard cannot derive from the routes. */
 export interface PlacementCopy {
@@ -139,9 +145,10 @@ export class Placement {
     const directory = directoryOfShard(shard, this.#directories)
     if (directory + this.#directories >= this.#shardsMax) return false
     const [newer] = this.#vacated
-    const key = `${directory} ${topic.name}`
-    if (!newer.has(key)) newer.set(key, [])
-    newer.get(key)![partition] = shard
+    for (const key of vacatedKeys(directory, topic.name)) {
+      if (!newer.has(key)) newer.set(key, [])
+      newer.get(key)![partition] = shard
+    }
     return true
   }
 
@@ -169,9 +176,9 @@ export class Placement {
   #vacatedShard({ topic, partition }: NewPartition, directory: number): number | undefined {
     const [newer, older] = this.#vacated
     if (newer.size + older.size === 0) return undefined
-    const key = `${directory} ${topic.name}`
-    const shard = newer.get(key)?.[partition] ?? older.get(key)?.[partition]
-    return shard !== undefined && this.#shards.running.includes(shard) ? shard : undefined
+    return vacatedKeys(directory, topic.name)
+      .map((key) => newer.get(key)?.[partition] ?? older.get(key)?.[partition])
+      .find((shard) => shard !== undefined && this.#shards.running.includes(shard))
   }
 
   /** Evens out the topic's partitions of this kind first, and then all of this kind. The other kind breaks a tie. */

@@ -129,7 +129,11 @@ test.each([['acls', [acl(1)], 'the metadata has ACLs']])(
     const env = realEnv()
     const batches: MetadataBatch[] = []
     const plane = await ControlPlane.start({
-      ...planeOptions(settingsOf(), (await readLogDirectory(env.disk, broker.directory))!, []),
+      ...planeOptions(
+        settingsOf(),
+        { metadata: (await readLogDirectory(env.disk, broker.directory))!, ignoresCase: false },
+        [],
+      ),
       env,
       crc32c,
       onBatch: (batch) => batches.push(batch),

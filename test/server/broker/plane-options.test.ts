@@ -9,7 +9,7 @@ test('preferred leaders are elected at the configured interval, or never', () =>
     const quorum = ['controller.listener.names=CONTROLLER', 'controller.quorum.voters=1@127.0.0.1:9093']
     const { settings } = loadSettings({ overrides: [...roles, ...quorum, ...overrides] })
     const directory = { path: '/data', nodeId: 1, directoryId: uuid(1), clusterId: 'test' }
-    return planeOptions(settings, directory, []).settings.cluster!.balanceIntervalMs
+    return planeOptions(settings, { metadata: directory, ignoresCase: false }, []).settings.cluster!.balanceIntervalMs
   }
   expect(intervalOf()).toBe(300_000)
   expect(intervalOf('leader.imbalance.check.interval.seconds=7')).toBe(7000)

@@ -5,7 +5,7 @@ import { type Uuid, ZERO_UUID } from '../../../base/model/uuid.ts'
 import type { Endpoint } from '../../../cluster/raft/machine/replicas.ts'
 import { withListenerFirst } from '../../../cluster/raft/machine/replicas.ts'
 import { QUORUM_TIMES } from '../../../cluster/raft/quorum-start.ts'
-import type { LogDirectory } from '../../../cluster/raft/store/log-directory.ts'
+import type { DataDirectories } from '../directories/data-directories.ts'
 import { CONTROL_FEATURES } from '../features.ts'
 import { advertisedOf, type BoundListener } from '../listeners.ts'
 import type { ControlPlaneOptions } from './control-plane.ts'
@@ -16,10 +16,11 @@ import type { ControlPlaneOptions } from './control-plane.ts'
  */
 export function planeOptions(
   settings: Settings,
-  { path, nodeId, directoryId, clusterId }: LogDirectory,
+  { metadata, ignoresCase }: Pick<DataDirectories, 'metadata' | 'ignoresCase'>,
   controllers: readonly BoundListener[],
   incarnationId?: Uuid,
 ): Omit<ControlPlaneOptions, 'env' | 'crc32c'> {
+  const { path, nodeId, directoryId, clusterId } = metadata
   return {
     ...quorumOptions(settings, controllers),
     guardedSettings: settings,
@@ -27,7 +28,7 @@ export function planeOptions(
     nodeId,
     directoryId,
     clusterId,
-    settings: controllerSettings(settings, clusterId, incarnationId),
+    settings: { ...controllerSettings(settings, clusterId, incarnationId), ignoresCase },
   }
 }
 

@@ -8,6 +8,7 @@ import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { lockDirectory } from '../../../base/lib/directory-lock.ts'
 import { type Disk, DiskError, type Env } from '../../../base/lib/env.ts'
 import { spaceOf } from '../../../base/lib/file-system-space.ts'
+import { ignoresCase } from '../../../base/lib/letter-case.ts'
 import { pageCacheId } from '../../../base/lib/page-cache-id.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Native } from '../../../base/native/contract.ts'
@@ -16,6 +17,7 @@ import { copyIdentity } from '../../../cluster/raft/store/copies/identity-copy.t
 import {
   type LogDirectory,
   LogDirectoryError,
+  META_PROPERTIES,
   makeLogDirectory,
   openLogDirectory,
   readLogDirectory,
@@ -87,6 +89,8 @@ export class DataDirectories {
   readonly metadata: LogDirectory
   /** See `directoryOfPartition`. */
   readonly isAlone: boolean
+  /** The file system of one of the log directories takes names that differ only in letter case for one. */
+  readonly ignoresCase: boolean
   /** Called once for each failed directory other than the first. */
   onLost: (directory: DataDirectory) => void = () => undefined
   /** Called when the first directory has failed. */
@@ -119,6 +123,7 @@ export class DataDirectories {
     const known = await KnownDirectories.read(env.disk, paths, isAlone && !hasMetadata)
     const all: DataDirectory[] = []
     const unlock: (() => void)[] = []
+    let anyIgnoresCase = false
     try {
       for (const path of paths) {
         const clusterId = all[0]?.identity?.clusterId ?? null
@@ -129,6 +134,7 @@ export class DataDirectories {
           unlock.push(await lockDirectory(path, lockFile))
           await requireKnownFormat(env.disk, path)
           const identity = await openLogDirectory(env, path, nodeId, clusterId)
+          anyIgnoresCase ||= await ignoresCase(env.disk, path, META_PROPERTIES)
           await removeDeletedDirectories(env.disk, path)
           await settleLastRun(env.disk, path, evictFile)
           all.push({ path, identity, isNew, failure: null, logStarts: null, cleanOffsets: null })
@@ -146,7 +152,7 @@ export class DataDirectories {
       if (isElsewhere) await requireKnownFormat(env.disk, metadataPath)
       const metadata = isElsewhere ? await openLogDirectory(env, metadataPath, nodeId, first.clusterId) : first
       await settleMetadataLog(env.disk, metadataPath, evictFile)
-      return new DataDirectories(env.disk, all, metadata, known, unlock, isAlone)
+      return new DataDirectories(env.disk, all, metadata, known, unlock, { isAlone, ignoresCase: anyIgnoresCase })
     } catch (error) {
       for (const each of unlock) each()
       throw error
@@ -159,10 +165,11 @@ export class DataDirectories {
     metadata: LogDirectory,
     known: KnownDirectories,
     unlock: readonly (() => void)[],
-    isAlone: boolean,
+    traits: Pick<DataDirectories, 'isAlone' | 'ignoresCase'>,
   ) {
     this.#disk = disk
-    this.isAlone = isAlone
+    this.isAlone = traits.isAlone
+    this.ignoresCase = traits.ignoresCase
     this.all = all
     this.metadata = metadata
     this.#known = known

@@ -1,11 +1,13 @@
 // Creates a partition's directory when there is something to store, and renames and removes it when the partition is
-// deleted. A topic that is recreated under the same name waits until the old directory is gone.
+// deleted. A topic that is recreated under the same name waits until the old directory is gone. So does one whose name
+// differs only in letter case, since the file system may ignore that.
 //
 // Owner: the shard.
 
 import { assert } from '../../../base/lib/assert.ts'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { replaceSmallFile } from '../../../base/lib/files.ts'
+import { withoutCase } from '../../../base/lib/letter-case.ts'
 import { dirname } from '../../../base/lib/paths.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -55,6 +57,8 @@ interface Tenant {
   clear: () => void
   /** The partition that had the path before, and may not have left it yet. */
   before: Tenant | null
+  /** Another partition that was leaving the path, in any letter case, when this one came. */
+  twin: Tenant | null
 }
 
 export class LogDirectories {
@@ -63,6 +67,8 @@ export class LogDirectories {
   readonly #hasSegmentBytes: (identity: LogIdentity) => boolean
   /** The latest tenant of each path. */
   readonly #tenants = new Map<string, Tenant>()
+  /** The latest tenant that is leaving each path, by the path without case. */
+  readonly #leaving = new Map<string, Tenant>()
   readonly #displaced = new Map<string, Displaced>()
 
   /** `hasSegmentBytes` tells whether the partition has written to its directory already. It may be slow. */
@@ -110,7 +116,7 @@ export class LogDirectories {
     if (tenant?.topicId !== identity.topicId || tenant.made === null || tenant.left !== null) return
     // Left to the next checkpoint. The previous tenant may be waiting for this checkpoint, so waiting for it would
     // deadlock.
-    if (tenant.before !== null) return
+    if (tenant.before !== null || tenant.twin !== null) return
     const path = `${identity.directory}/leader-epoch-checkpoint`
     // Chained here, so that a deletion waits for the write.
     tenant.made = tenant.made.then(() => {
@@ -132,6 +138,7 @@ export class LogDirectories {
     tenant.left = new Promise((resolve) => {
       tenant.clear = resolve
     })
+    this.#leaving.set(withoutCase(identity.directory), tenant)
   }
 
   /** Call it after `leave`, once nothing uses the files any more. With `keptPath` the directory is only renamed. */
@@ -140,18 +147,22 @@ export class LogDirectories {
     const tenant = this.#find(identity)
     await tenant.made
     await tenant.before?.left
+    if (tenant.twin !== null) await tenant.twin.left
     if (await this.#disk.exists(directory)) {
       if (keptPath === null) await removeDirectory(this.#disk, directory, topicId, tenant.clear)
       else await this.#disk.rename(directory, keptPath)
     }
     tenant.clear()
     if (this.#tenants.get(directory) === tenant) this.#tenants.delete(directory)
+    if (this.#leaving.get(withoutCase(directory)) === tenant) this.#leaving.delete(withoutCase(directory))
   }
 
   #tenantOf({ directory, topicId }: LogIdentity): Tenant {
     const latest = this.#tenants.get(directory) ?? null
     if (latest?.topicId === topicId) return latest
-    const tenant: Tenant = { topicId, made: null, left: null, clear: () => undefined, before: latest }
+    const leaving = this.#leaving.get(withoutCase(directory)) ?? null
+    const twin = leaving === latest ? null : leaving
+    const tenant: Tenant = { topicId, made: null, left: null, clear: () => undefined, before: latest, twin }
     this.#tenants.set(directory, tenant)
     return tenant
   }
@@ -165,13 +176,13 @@ export class LogDirectories {
 
   async #make(identity: LogIdentity, tenant: Tenant): Promise<void> {
     const { directory, topicId } = identity
-    if (tenant.before !== null) {
-      await tenant.before.left
-    }
+    const earlier = [tenant.before, tenant.twin].filter((each) => each !== null)
+    for (const { left } of earlier) await left
     const hasCleared = await clearOtherTopic(this.#disk, identity, () => this.#hasSegmentBytes(identity))
     // Otherwise a crash could leave the new files under the name of the old directory.
-    if (hasCleared || tenant.before !== null) await this.#disk.syncDirectory(dirname(directory))
+    if (hasCleared || earlier.length > 0) await this.#disk.syncDirectory(dirname(directory))
     tenant.before = null
+    tenant.twin = null
     await this.#disk.makeDirectory(directory)
     const content = metadataFileOf(topicId)
     const write = (file: DiskFile) => file.write(content, 0).then(() => file.sync())
