@@ -1,5 +1,6 @@
 // The worlds that scenarios run in: one shard, several, one on the calling thread, and the stand-in for the add-on.
 import { afterAll, beforeAll, describe } from 'vitest'
+import { hasAddon } from '../../src/base/lib/platform.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import { LONG } from '../kit/tier.ts'
 
@@ -12,14 +13,14 @@ const WORLDS = [
 
 /**
  * Declares the scenarios once for each world. `broker()` is running during them. The gate has the world in which
- * requests cross between shards, and the others are long tests.
+ * requests cross between shards, and the others are long tests. A system without the add-on has only the stand-in.
  */
 export function inEveryWorld(
   options: Record<string, string | number>,
   declare: (broker: () => TestBroker, shards: number) => void,
 ): void {
-  for (const { world, shards, native, where } of WORLDS)
-    describe(`with ${world}`, shards > 1 ? {} : LONG, () => {
+  for (const { world, shards, native, where } of WORLDS.filter((each) => hasAddon || each.native === 'off'))
+    describe(`with ${world}`, shards > 1 || !hasAddon ? {} : LONG, () => {
       let broker: TestBroker
       beforeAll(async () => {
         process.env.MILLRACE_NATIVE = native
