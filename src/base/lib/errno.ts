@@ -1,6 +1,13 @@
 // Converts errnos between numbers, for the add-on and shared memory, and the names that Node's errors have.
+//
+// The numbers are libuv's, without the sign. On Windows they differ from those of the C library.
 import { constants } from 'node:os'
-import { getSystemErrorName } from 'node:util'
+import { getSystemErrorMap, getSystemErrorName } from 'node:util'
+import { isWindows } from './platform.ts'
+
+const ERRNOS: Readonly<Record<string, number>> = isWindows
+  ? Object.fromEntries([...getSystemErrorMap()].map(([errno, [name]]) => [name, -errno]))
+  : constants.errno
 
 /** Returns EIO, ENOSPC and so on. */
 export function errnoName(errno: number): string {
@@ -9,6 +16,5 @@ export function errnoName(errno: number): string {
 
 /** The number of an errno's name. An unknown name counts as EIO. */
 export function errnoOf(name: string): number {
-  const errnos: Readonly<Record<string, number>> = constants.errno
-  return errnos[name] ?? constants.errno.EIO
+  return ERRNOS[name] ?? ERRNOS.EIO!
 }

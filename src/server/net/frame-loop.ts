@@ -4,9 +4,9 @@
 // Thread: the shard's worker. It sleeps only after it has announced that and checked its rings once more
 // (base/ring/sleep.ts).
 
-import { constants } from 'node:os'
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Clock } from '../../base/lib/env.ts'
+import { errnoOf } from '../../base/lib/errno.ts'
 import { List, removeFirst } from '../../base/lib/list.ts'
 import type { Arena, ArenaView } from '../../base/memory/arena.ts'
 import { Pieces } from '../../base/memory/pieces.ts'
@@ -539,7 +539,7 @@ export class FrameLoop {
   #onClosed(connection: Connection, reason: number, detail: number): void {
     const { log, limits } = this.#options
     logClosed(log, connection, reason, detail, limits.frameBytesMax)
-    const isFileUnreadable = reason === CLOSED_BY_ERROR && detail === constants.errno.EIO
+    const isFileUnreadable = reason === CLOSED_BY_ERROR && detail === errnoOf('EIO')
     if (isFileUnreadable) this.#shard!.core.holds.onSendFailed(this.#options.clock.wallMs())
     this.#throttles.forget(connection)
     // A client may close its side after its last requests. Only calls that wait for more records are cancelled.

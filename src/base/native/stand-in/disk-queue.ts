@@ -5,6 +5,7 @@
 // it has returned, so leave file descriptors open until PROGRESS_DONE has reached the last ticket.
 
 import { fdatasync, writev } from 'node:fs'
+import { errnoOf } from '../../lib/errno.ts'
 import { setTimeout } from '../../lib/timers.ts'
 import {
   type ArenaBytes,
@@ -135,7 +136,7 @@ export class StandInDiskQueue implements DiskQueue {
       this.#publishWaiting(0)
       const rest = after(slices, written)
       if (rest.length === 0) this.#written(task)
-      else if (written === 0) this.#fail(task, { errno: -5 })
+      else if (written === 0) this.#fail(task, { errno: -errnoOf('EIO') })
       else this.#write(task, rest, position + written)
     })
   }

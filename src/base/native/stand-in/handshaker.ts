@@ -2,10 +2,11 @@
 //
 // It differs from the add-on in that a handshake beyond the bound does not wait for its turn, and in that a certificate
 // is judged when the handshake is complete, so a rejected peer gets no alert.
+
 import { connect, isIP, type Socket } from 'node:net'
-import { constants } from 'node:os'
 import type { SecureContext, TLSSocket } from 'node:tls'
 import { getSystemErrorMap } from 'node:util'
+import { errnoOf } from '../../lib/errno.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import { contextOptionsOf } from '../node-tls-options.ts'
 import type { Handshaker, OnHandshake, TlsOptions } from '../tls-contract.ts'
@@ -142,7 +143,7 @@ export class StandInHandshaker implements Handshaker {
     if (!this.#forget(handshake)) return
     // Node reports a broken record under this name, and leaves the socket open.
     socket.on('_tlsError', (error) =>
-      socket.destroy(Object.assign(error, { errno: error.errno ?? -constants.errno.EPROTO })),
+      socket.destroy(Object.assign(error, { errno: error.errno ?? -errnoOf('EPROTO') })),
     )
     this.#onHandshake(handshake.ticket, putAccepted(socket), certificate, '')
   }

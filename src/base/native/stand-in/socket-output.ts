@@ -2,9 +2,10 @@
 // bytes are handed to the socket in place, and files are read and written piece by piece, without sendfile.
 //
 // Invariants: segments reach the socket in the order they were pushed; each token is given back exactly once.
+
 import { read } from 'node:fs'
 import type { Socket } from 'node:net'
-import { constants } from 'node:os'
+import { errnoOf } from '../../lib/errno.ts'
 import { setTimeout } from '../../lib/timers.ts'
 import { COUNTER_COPIED_OUTPUT_BYTES, COUNTER_SEND_CALLS, COUNTER_SENT_BYTES } from '../contract.ts'
 import type { Counters } from './counters.ts'
@@ -122,9 +123,9 @@ export class SocketOutput {
     const piece = Buffer.allocUnsafe(Math.min(filePieceBytes, file.left))
     read(file.descriptor, piece, 0, piece.length, file.position, (error, count) => {
       if (this.#isDropped) return
-      if (error) return this.#events.onError(-(error.errno ?? -constants.errno.EIO))
+      if (error) return this.#events.onError(-(error.errno ?? -errnoOf('EIO')))
       // The file is shorter than the response has announced.
-      if (count === 0) return this.#events.onError(constants.errno.EIO)
+      if (count === 0) return this.#events.onError(errnoOf('EIO'))
       file.position += count
       file.left -= count
       this.#write(piece.subarray(0, count), () => this.#sendPiece(segment))

@@ -1,5 +1,6 @@
 // The stand-in's errors, in the shape that the add-on throws.
-import { constants } from 'node:os'
+
+import { errnoOf } from '../../lib/errno.ts'
 
 export interface SystemError extends Error {
   code: string
@@ -9,6 +10,6 @@ export interface SystemError extends Error {
 }
 
 export function systemError(syscall: string, code: string): SystemError {
-  const errno = constants.errno[code as keyof typeof constants.errno] ?? 0
+  const errno = errnoOf(code)
   return Object.assign(new Error(`${syscall}: ${code}`), { code, errno, syscall })
 }
