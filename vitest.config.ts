@@ -15,7 +15,7 @@ const HAS_CANARY = process.env.CANARY !== undefined
  * Loading the sources takes longer than most tests, so files share their processes. These measure what they allocate,
  * change the process for good, or mock a module that another file may have loaded.
  */
-const ALONE = /^(base\/native|base\/compression|bench)\/|\/(allocation|load-reporter|directory-lock)\.test\.ts$/
+const ALONE = /^(base\/native|base\/compression|bench|systems)\/|\/(allocation|load-reporter|directory-lock)\.test\.ts$/
 const isTogether = (path: string) => !ALONE.test(path)
 
 // Node reads these authorities at each start, which takes 0.2 s for a system's bundle. No test needs them.

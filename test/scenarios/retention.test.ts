@@ -3,6 +3,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { hasAddon } from '../../src/base/lib/platform.ts'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { alterTopic, type Client, createTopic, fetch, offsetAt, produce, readAll } from '../kit/client.ts'
@@ -124,7 +125,8 @@ test('a clock that was years ahead at the last stop, or is now, expires nothing'
     await broker.start(OPTIONS)
     client = await broker.connect()
     await produce(client, 'dated', 0, batchOf([{ value: 'b', timestampMs: Date.now() - 100 * 24 * HOUR_MS }]))
-    await expect.poll(() => broker.metric('millrace_retention_held')).toBe(2)
+    // Each shard counts, and the stand-in has only one.
+    await expect.poll(() => broker.metric('millrace_retention_held')).toBe(hasAddon ? 2 : 1)
     // Retention by size still applies.
     await createTopic(client, 'sized', 1, { 'retention.bytes': 0, 'retention.ms': -1 })
     await produce(client, 'sized', 0, batchOf(['c']))

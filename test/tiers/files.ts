@@ -45,7 +45,6 @@ export const SLOW_FILES = [
   'apps/node-api/combined.test.ts',
   'apps/node-api/secured.test.ts',
   'apps/testing/cluster.test.ts',
-  'apps/testing/other-systems.test.ts',
   'base/native/deadlines.test.ts',
   'features/growth/compacted.test.ts',
   'features/growth/operating.test.ts',
