@@ -121,10 +121,11 @@ async function renameInSteps(disk: Disk, from: string, to: string): Promise<void
 async function remove(disk: Disk, path: string): Promise<void> {
   const kind = await kindOf(path)
   if (kind === null) return
-  if (kind === 'directory') for (const name of await list(disk, path)) await remove(disk, `${path}/${name}`)
-  const home = kind === 'file' ? await homeOf(disk, path) : null
-  if (home === null) return patiently(() => disk.remove(path))
-  const aside = join(home, `${REMOVED}${randomUUID()}`)
+  if (kind === 'directory') {
+    for (const name of await list(disk, path)) await remove(disk, `${path}/${name}`)
+    return patiently(() => disk.remove(path))
+  }
+  const aside = join((await homeOf(disk, path)) ?? dirname(path), `${REMOVED}${randomUUID()}`)
   await patiently(() => disk.rename(path, aside)).catch((error) => {
     if (!hasCode(error, ['ENOENT'])) throw error
   })
