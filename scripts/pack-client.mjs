@@ -43,7 +43,9 @@ const manifest = {
 
 const stage = mkdtempSync(join(tmpdir(), `${NAME}-`))
 try {
-  for (const path of [...files, 'LICENSE']) cpSync(join(ROOT, path), join(stage, path))
+  for (const path of [...files, 'LICENSE', 'docs/reference']) {
+    cpSync(join(ROOT, path), join(stage, path), { recursive: true })
+  }
   cpSync(join(ROOT, 'scripts/client-readme.md'), join(stage, 'README.md'))
   writeFileSync(join(stage, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
   const destination = resolve(process.argv[2] ?? '.')

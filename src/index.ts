@@ -1,4 +1,9 @@
-// Lists the public exports of the package.
+/**
+ * The engine, a broker inside a program, and a cluster for tests. The calls and types that they share with the client
+ * are here too.
+ *
+ * @module millrace
+ */
 
 export { Engine, type EngineEvents, type LostRecords } from './apps/engine/engine.ts'
 export type { ForwardOptions } from './apps/engine/forward.ts'

@@ -81,9 +81,3 @@ test.each(examples.map(({ name }, index) => [name, index] as const))('%s runs to
   const program = files[index]!.replace('.mts', '.mjs')
   await runToEnd([process.execPath, program], { cwd: directory })
 })
-
-test('every export is documented, and every link of the reference resolves', async () => {
-  const typedoc = join(ROOT, 'node_modules', 'typedoc', 'bin', 'typedoc')
-  // Types are checked elsewhere.
-  await runToEnd([process.execPath, typedoc, '--emit', 'none', '--skipErrorChecking'], { cwd: ROOT, timeoutSeconds: 0 })
-})

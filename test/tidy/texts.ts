@@ -115,12 +115,13 @@ export function deadLinks(files: Files): string[] {
     path === 'README.md' ||
     (packed.some((entry) => isBelow(path, entry.replace('/*.md', ''))) && !packed.includes(`!${path}`))
   const pages = [...files].filter(([path]) => path.endsWith('.md'))
+  const anchors = new Map(pages.map(([path, text]) => [path, anchorsOf(text)]))
   return pages.flatMap(([page, text]) =>
     [...text.matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)].flatMap(([, link, anchor]) => {
       const target = link === '' ? page : join(dirname(page), link!)
-      if (![...files.keys()].some((path) => isBelow(path, target)))
+      if (!files.has(target) && ![...files.keys()].some((path) => isBelow(path, target)))
         return [`${page} links to ${target}, which is not there`]
-      if (anchor !== undefined && !anchorsOf(files.get(target) ?? '').has(anchor)) {
+      if (anchor !== undefined && !anchors.get(target)?.has(anchor)) {
         return [`${page} links to ${target}#${anchor}, but there is no such heading`]
       }
       return !isPacked(page) || isPacked(target) ? [] : [`${page} links to ${target}, which is not in the npm package`]
@@ -128,10 +129,20 @@ export function deadLinks(files: Files): string[] {
   )
 }
 
-/** Returns the anchors that GitHub makes of the headings. */
+/** Returns the anchors that GitHub makes of the headings. It numbers those that repeat. */
 export function anchorsOf(text: string): Set<string> {
-  const headings = [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => heading!.toLowerCase())
-  return new Set(headings.map((heading) => heading.replace(/[^\w\- ]/g, '').replaceAll(' ', '-')))
+  const anchors = new Set<string>()
+  for (const [, heading] of text.matchAll(/^#+ (.*)$/gm)) {
+    const plain = heading!
+      .toLowerCase()
+      .replace(/[^\w\- ]/g, '')
+      .replaceAll(' ', '-')
+    let anchor = plain
+    for (let number = 1; anchors.has(anchor); number++) anchor = `${plain}-${number}`
+    anchors.add(anchor)
+  }
+  for (const [, id] of text.matchAll(/<a id="([^"]+)">/g)) anchors.add(id!)
+  return anchors
 }
 
 /**

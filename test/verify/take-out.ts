@@ -10,8 +10,8 @@ import { ROOT, verify } from './lib/verify.ts'
 
 /** These are lists too, beside each `features.ts`. A line goes if it has the path of the feature or of its tests. */
 const LISTS_OF_PATHS = ['rolldown.config.ts', 'src/README.md', 'test/quick-tier.json', 'test/tiers/files.ts']
-const OF_THE_PROSE = ['test/docs/coverage.test.ts', 'test/docs/extensions.test.ts']
-const NOT_COPIED = /^\/(\.git|node_modules|\.cache|dist|build-sanitized|api-reference)$/
+const OF_THE_PROSE = ['test/docs/coverage.test.ts', 'test/docs/extensions.test.ts', 'test/docs/reference.test.ts']
+const NOT_COPIED = /^\/(\.git|node_modules|\.cache|dist|build-sanitized)$/
 
 await verify('take-out', { only: { type: 'string' } }, async ({ only }, report) => {
   for (const feature of only?.split(',') ?? readdirSync(join(ROOT, 'src/features'))) {

@@ -1,5 +1,9 @@
-// A transport for pino: each log line is a record of a topic.
-//
+/**
+ * A transport for pino: each log line is a record of a topic.
+ *
+ * @module millrace/pino
+ */
+
 // It runs on pino's transport worker, with the whole engine (`shards: 0`), so the program that logs does none of the
 // work. A line is stored as it is, without its newline.
 //

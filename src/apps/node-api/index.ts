@@ -1,4 +1,9 @@
-// The exports of `millrace/client`.
+/**
+ * The client, which the package `millrace-client` has too. The calls and types that it shares with the engine are on
+ * the page of `millrace`.
+ *
+ * @module millrace/client
+ */
 
 export type { KeyHash } from '../../base/model/key-hashes.ts'
 export * as apis from '../../client/apis.ts'

@@ -46,6 +46,7 @@ export interface NestContext {
   getSignal(): AbortSignal
 }
 
+/** @inline */
 type NestHandler = (payload: unknown, context: NestContext) => Promise<unknown>
 
 interface Route {
