@@ -5,7 +5,7 @@ import { nodeTls, secureContextOf } from '../base/tls/node-tls.ts'
 import type { ClientSecurity } from './security.ts'
 
 const UNTRUSTED =
-  "the broker's certificate is not from a trusted authority: trust the one that issued it (ssl.truststore.location, or tls.ca)"
+  "the broker's certificate is not from a trusted CA: trust the one that issued it (ssl.truststore.location, or tls.ca)"
 const CLIENT_CERTIFICATE = '(ssl.keystore.location, or tls.cert and tls.key)'
 
 /** The failures that another attempt would repeat, by the code of Node's error. */

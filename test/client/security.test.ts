@@ -76,12 +76,12 @@ test('a delegation token logs in with SCRAM', async () => {
 })
 
 test.each<[string, Listener, ClientOptions, string]>([
-  ['an unknown authority', 'LOGIN', { tls: true }, 'is not from a trusted authority'],
+  ['an unknown authority', 'LOGIN', { tls: true }, 'is not from a trusted CA'],
   [
     'another authority',
     'ELSEWHERE',
     { tls: { ca: stranger.issuer.cert, checkHostName: false } },
-    'is not from a trusted authority',
+    'is not from a trusted CA',
   ],
   ['another host', 'ELSEWHERE', { tls: { ca } }, 'is for DNS:elsewhere.test, not for 127.0.0.1'],
   [

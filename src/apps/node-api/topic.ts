@@ -172,7 +172,7 @@ export class Topic<Value = Uint8Array | string> {
     try {
       if (!accumulator.isWithin(accumulator.options.bytesMax))
         throw new BufferFullError(
-          `${this.name}: the memory for unacknowledged records is used up: await ready() between sends`,
+          `${this.name}: the memory for unacknowledged records is used up: await log.ready() between sends`,
         )
       checkNoOption(record)
       const batch =

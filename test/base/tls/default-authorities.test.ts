@@ -27,6 +27,6 @@ test('the authorities of NODE_EXTRA_CA_CERTS are trusted', async () => {
 
 test('a truststore replaces them, and a file that is missing adds none', async () => {
   const truststore = `ssl.truststore.type=PEM\nssl.truststore.location=${stranger.truststore}`
-  expect(await listTopics(authority.truststore, truststore)).toMatch('not from a trusted authority')
-  expect(await listTopics(`${authority.truststore}.missing`)).toMatch('not from a trusted authority')
+  expect(await listTopics(authority.truststore, truststore)).toMatch('not from a trusted CA')
+  expect(await listTopics(`${authority.truststore}.missing`)).toMatch('not from a trusted CA')
 })

@@ -39,7 +39,7 @@ test("promote waits for the source's clients, and a group resumes although the s
   west.run('mirror promote east').then((lines) => (refusal = lines))
   await until(() => east.write('orders', ['d']).then(() => refusal !== undefined))
   expect(refusal!.join()).toMatch(
-    /exit 1.*nothing was promoted.*orders still grows in east.*the group readers has members in east/,
+    /exit 1.*nothing was promoted.*orders still gets records in east.*the group readers has members in east/,
   )
   await leave(east.client, 'readers', member.memberId)
   expect(await west.ok('mirror promote east --dry-run')).toEqual(['orders is writable (dry run)'])

@@ -22,7 +22,7 @@ export const SECURITY_DEFINITIONS = {
   'ssl.keystore.certificate.chain': { documentation: 'The certificate chain of `ssl.keystore.key`, as PEM text.' },
   'ssl.truststore.location': {
     documentation:
-      'The file with the trusted certificates: PEM, PKCS#12 or JKS. It is read again when it changes. Without one, a node trusts the authorities that Node.js trusts when it connects to another.',
+      'The file with the trusted certificates: PEM, PKCS#12 or JKS. It is read again when it changes. Without one, a node trusts the CAs that Node.js trusts when it connects to another.',
   },
   'ssl.truststore.password': { documentation: 'The password of the truststore.' },
   'ssl.truststore.type': {

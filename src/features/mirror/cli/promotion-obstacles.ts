@@ -50,7 +50,7 @@ function obstaclesOfTopic(
 ): string[] {
   const { name, state } = topic
   if (current === undefined || !isSameTopic(state, current.topicId)) return [deletedLine(name, source)]
-  if (!isSameValue(current.ends, earlier?.ends)) return [`${name} still grows in ${source}: stop its producers`]
+  if (!isSameValue(current.ends, earlier?.ends)) return [`${name} still gets records in ${source}: stop its producers`]
   if (current.hasOpenTransaction) return [`${name} has an open transaction in ${source}: wait for its end`]
 
   // A finding is a difference from the source that a leader has reported.
