@@ -279,9 +279,9 @@ export type OnTick = (eventCount: number) => void
 export interface Acceptor {
   /**
    * Binds a numeric address (IPv4 or IPv6) with SO_REUSEADDR; port 0 picks one. Returns the bound port. Throws
-   * `{ code, errno }`.
+   * `{ code, errno }`. The stand-in returns a promise, because node:net binds asynchronously.
    */
-  listen(listener: number, address: string, port: number, backlog: number): number
+  listen(listener: number, address: string, port: number, backlog: number): number | Promise<number>
   /** Accepts nothing for `ms`. New connections wait in the backlog meanwhile. */
   pause(ms: number): void
   close(): void

@@ -81,7 +81,7 @@ export class Listeners {
     this.#acceptors = acceptors
     for (const [number, { name, host, port }] of configured.entries()) {
       const address = await resolveAddress(await addressOf(host))
-      this.bound.push({ name, host, port: this.#bind(acceptors, number, host, address, port) })
+      this.bound.push({ name, host, port: await listen(acceptors, number, { host, port }, address) })
       acceptors.pause()
     }
   }
@@ -95,10 +95,7 @@ export class Listeners {
     if (isBound) return this.#acceptors!.resume()
     for (const [number, { name, host, port }] of configured.entries()) {
       const address = await resolveAddress(host)
-      const bound =
-        this.#acceptors === null
-          ? await shard.call.listen(number, address, port, BACKLOG)
-          : this.#bind(this.#acceptors, number, host, address, port)
+      const bound = await listen(this.#acceptors ?? shard.call, number, { host, port }, address)
       this.bound[number] = { name, host, port: bound }
     }
   }
@@ -171,19 +168,25 @@ export class Listeners {
     }
     return { quota, perSecond: settings['max.connection.creation.rate'] }
   }
+}
 
-  #bind(acceptors: Acceptors, number: number, host: string, address: string, port: number): number {
-    try {
-      return acceptors.listen(number, address, port, BACKLOG)
-    } catch (error) {
-      throw cannotListen({ host, port }, error)
-    }
+async function listen(
+  acceptor: Pick<Acceptors, 'listen'>,
+  number: number,
+  configured: { host: string; port: number },
+  address: string,
+): Promise<number> {
+  try {
+    return await acceptor.listen(number, address, configured.port, BACKLOG)
+  } catch (error) {
+    throw cannotListen(configured, error)
   }
 }
 
 /** Turns an error with a `code` into a message for the operator. */
 export function cannotListen({ host, port }: { host: string; port: number }, error: unknown): Error {
-  const code = (error as { code?: string }).code ?? String(error)
+  // An error from a shard's thread has lost its `code`, but its message ends with it.
+  const code = (error as { code?: string }).code ?? String(error).replace(/^Error: listen: /, '')
   const reason = code === 'EADDRINUSE' ? 'the address is in use' : code
   return new Error(`cannot listen on ${host || '*'}:${port}: ${reason}`)
 }

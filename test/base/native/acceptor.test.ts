@@ -4,6 +4,7 @@ import { connect, createServer } from 'node:net'
 import { constants } from 'node:os'
 import { afterEach, describe, expect, test } from 'vitest'
 import { loadNative } from '../../../src/base/native/load.ts'
+import { freePort } from '../../kit/ports.ts'
 import { SmallShard } from './small-shard.ts'
 
 const cleanups: (() => void)[] = []
@@ -43,8 +44,8 @@ describe.each([
 
   test('reports which listener a connection came in on', async () => {
     const { acceptor, listeners } = open()
-    const first = acceptor.listen(10, '127.0.0.1', 0, 16)
-    const second = acceptor.listen(20, '127.0.0.2', 0, 16)
+    const first = await acceptor.listen(10, '127.0.0.1', 0, 16)
+    const second = await acceptor.listen(20, '127.0.0.2', 0, 16)
     const probes = [await reaches(second, '127.0.0.2'), await reaches(first, '127.0.0.1')]
     while (listeners.length < 2) await new Promise((resolve) => setImmediate(resolve))
     expect(probes).toEqual([true, true])
@@ -53,9 +54,9 @@ describe.each([
 
   test('binds an ephemeral port, or the requested one', async () => {
     const { acceptor } = open()
-    const port = acceptor.listen(0, '127.0.0.1', 0, 16)
+    const port = await acceptor.listen(0, '127.0.0.1', 0, 16)
     expect(port).toBeGreaterThan(0)
-    expect(acceptor.listen(1, '127.0.0.2', port, 16)).toBe(port)
+    expect(await acceptor.listen(1, '127.0.0.2', port, 16)).toBe(port)
   })
 
   test('fails on an address that is in use', async () => {
@@ -64,38 +65,51 @@ describe.each([
     await once(taken, 'listening')
     const { port } = taken.address() as { port: number }
     const { acceptor } = open()
-    expect(() => acceptor.listen(0, '127.0.0.1', port, 16)).toThrow(
+    await expect(async () => acceptor.listen(0, '127.0.0.1', port, 16)).rejects.toThrow(
       expect.objectContaining({ code: 'EADDRINUSE', errno: constants.errno.EADDRINUSE }),
     )
   })
 
-  test.each(['localhost', '', '127.0.0.1.5', ':::1'])('rejects an address that is not numeric: %j', (address) => {
+  test.each(['localhost', '', '127.0.0.1.5', ':::1'])('rejects an address that is not numeric: %j', async (address) => {
     const { acceptor } = open()
-    expect(() => acceptor.listen(0, address, 0, 16)).toThrow(expect.objectContaining({ code: 'EINVAL' }))
+    await expect(async () => acceptor.listen(0, address, 0, 16)).rejects.toThrow(
+      expect.objectContaining({ code: 'EINVAL' }),
+    )
   })
 
-  test.each([-1, 65_536])('rejects an invalid port: %i', (port) => {
+  test.each([-1, 65_536])('rejects an invalid port: %i', async (port) => {
     const { acceptor } = open()
-    expect(() => acceptor.listen(0, '127.0.0.1', port, 16)).toThrow(expect.objectContaining({ code: 'EINVAL' }))
+    await expect(async () => acceptor.listen(0, '127.0.0.1', port, 16)).rejects.toThrow(
+      expect.objectContaining({ code: 'EINVAL' }),
+    )
   })
 
   test('the unspecified IPv6 address serves both families, another one only its own', async () => {
     const { acceptor } = open()
-    const both = acceptor.listen(0, '::', 0, 16)
+    const both = await acceptor.listen(0, '::', 0, 16)
     expect(await reaches(both, '127.0.0.1')).toBe(true)
     expect(await reaches(both, '::1')).toBe(true)
-    const six = acceptor.listen(0, '::1', 0, 16)
+    const six = await acceptor.listen(0, '::1', 0, 16)
     expect(await reaches(six, '::1')).toBe(true)
     expect(await reaches(six, '127.0.0.1')).toBe(false)
   })
 
-  test('frees its port at once when it is closed', () => {
+  test('frees its port at once when it is closed', async () => {
     const { acceptor } = open()
-    const port = acceptor.listen(0, '127.0.0.1', 0, 16)
+    const port = await acceptor.listen(0, '127.0.0.1', 0, 16)
     acceptor.close()
     acceptor.close()
     const { acceptor: next } = open()
-    expect(next.listen(0, '127.0.0.1', port, 16)).toBe(port)
-    expect(() => acceptor.listen(0, '127.0.0.1', 0, 16)).toThrow()
+    expect(await next.listen(0, '127.0.0.1', port, 16)).toBe(port)
+    await expect(async () => acceptor.listen(0, '127.0.0.1', 0, 16)).rejects.toThrow()
+  })
+
+  test('frees a port whose binding its close has overtaken', async () => {
+    const port = await freePort()
+    const { acceptor } = open()
+    const binding = acceptor.listen(0, '127.0.0.1', port, 16)
+    acceptor.close()
+    await Promise.allSettled([binding])
+    expect(await reaches(port, '127.0.0.1')).toBe(false)
   })
 })

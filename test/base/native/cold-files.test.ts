@@ -45,6 +45,7 @@ describe.each([
   }
 
   async function connected(shard: SmallShard): Promise<{ socket: Socket; connection: number }> {
+    await shard.listening()
     const before = shard.connections.length
     const socket = connect({ port: shard.port, host: '127.0.0.1', noDelay: true })
     socket.on('error', () => {})

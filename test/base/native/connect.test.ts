@@ -16,10 +16,10 @@ describe.each([
   { name: 'add-on', native: loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }) },
   { name: 'stand-in', native: loadNative({ MILLRACE_NATIVE: 'off' }) },
 ])('$name', ({ native }) => {
-  function open(): SmallShard {
+  function open(): Promise<SmallShard> {
     const shard = new SmallShard(native)
     shards.push(shard)
-    return shard
+    return shard.listening()
   }
 
   /** `requester` opens a connection to `responder`. */
@@ -31,8 +31,8 @@ describe.each([
   }
 
   test('bytes sent before the connection is established arrive, and so do the responses', async () => {
-    const requester = open()
-    const responder = open()
+    const requester = await open()
+    const responder = await open()
     const connection = requester.connect(responder.port)
     expect(requester.reactor.peer(connection)).toBe(`127.0.0.1:${responder.port}`)
     requester.send(connection, framed(Buffer.alloc(100, 7)))
@@ -51,7 +51,7 @@ describe.each([
     await once(server, 'listening')
     const { port } = server.address() as { port: number }
     await new Promise((resolve) => server.close(resolve))
-    const shard = open()
+    const shard = await open()
     const connection = shard.connect(port)
     shard.send(connection, framed(Buffer.alloc(100)))
     shard.flush()
@@ -63,8 +63,8 @@ describe.each([
   })
 
   test('the other side closes it', async () => {
-    const requester = open()
-    const responder = open()
+    const requester = await open()
+    const responder = await open()
     const { opened, accepted } = await connected(requester, responder)
     responder.close(accepted)
     responder.flush()
@@ -73,8 +73,8 @@ describe.each([
   })
 
   test('responses are read while accepted connections have used up their memory', async () => {
-    const requester = open()
-    const responder = open()
+    const requester = await open()
+    const responder = await open()
     const { opened, accepted } = await connected(requester, responder)
     const client = responder.connect(requester.port)
     await requester.until(() => requester.connections.length === 1)
@@ -97,7 +97,8 @@ describe.each([
     ['127.0.0.1', 0],
     ['127.0.0.1', 65_536],
     ['', 80],
-  ])('%j and port %i are rejected', (address, port) => {
-    expect(() => open().reactor.connect(address, port)).toThrow(expect.objectContaining({ code: 'EINVAL' }))
+  ])('%j and port %i are rejected', async (address, port) => {
+    const { reactor } = await open()
+    expect(() => reactor.connect(address, port)).toThrow(expect.objectContaining({ code: 'EINVAL' }))
   })
 })

@@ -43,7 +43,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
 
   describe.each(['TLSv1.2', 'TLSv1.3'] as const)('%s', (maxVersion) => {
     test('the server chooses the cipher, and a client without a certificate has none', async () => {
-      const shard = new TlsShard(native, { peerCertificate: 'requested' }).echo(framed)
+      const shard = await new TlsShard(native, { peerCertificate: 'requested' }).echo(framed).listening()
       const client = Peer.secure(shard.port, { maxVersion })
       client.socket.write(request)
       expect(await client.got(request.length)).toEqual(request)
@@ -53,7 +53,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     })
 
     test('a certificate is reported, also to a client that offers its last session', async () => {
-      const shard = new TlsShard(native, { peerCertificate: 'required' }).echo(framed)
+      const shard = await new TlsShard(native, { peerCertificate: 'required' }).echo(framed).listening()
       let session: Buffer | undefined
       for (const index of [0, 1]) {
         const client = Peer.secure(shard.port, { maxVersion, ...alice, session })
@@ -81,7 +81,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
         /rejected: (self.signed certificate|un\w+ certificate purpose)$/,
       ],
     ] as const)('a client with %s is refused', async (_, peerCertificate, identity, reason) => {
-      const shard = new TlsShard(native, { peerCertificate })
+      const shard = await new TlsShard(native, { peerCertificate }).listening()
       const client = Peer.secure(shard.port, { maxVersion, ...identity })
       client.socket.write(request)
       expect(await shard.outcome()).toMatchObject({
@@ -95,7 +95,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test('every certificate of the truststore is trusted, a root or not', async () => {
-    const shard = new TlsShard(native, { peerCertificate: 'required', ca: stranger.cert })
+    const shard = await new TlsShard(native, { peerCertificate: 'required', ca: stranger.cert }).listening()
     Peer.secure(shard.port, stranger)
     expect((await shard.outcome()).error).toBe('')
   })
@@ -110,14 +110,14 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     ],
     ['other ciphers', {}, { ciphers: 'TLS_CHACHA20_POLY1305_SHA256' }, 'no shared cipher'],
   ] as const)('a client with %s is told so', async (_, server, options, reason) => {
-    const shard = new TlsShard(native, server)
+    const shard = await new TlsShard(native, server).listening()
     const client = Peer.secure(shard.port, options)
     expect((await shard.outcome()).error).toBe(reason)
     expect((await client.closed)?.message).toMatch(/alert/)
   })
 
   test('peers that speak no TLS, leave, or stall', async () => {
-    const shard = new TlsShard(native, {}, {}, 400)
+    const shard = await new TlsShard(native, {}, {}, 400).listening()
     const hello = await clientHello()
     Peer.plain(shard.port).socket.write(request)
     expect((await shard.outcome(0)).error).toBe('the peer does not speak TLS')
@@ -133,7 +133,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test('stalled handshakes beyond the bound give way to a healthy one', async () => {
-    const shard = new TlsShard(native).echo(framed)
+    const shard = await new TlsShard(native).echo(framed).listening()
     const beginning = (await clientHello()).subarray(0, 20)
     for (let count = 1; count <= 520; count++) {
       Peer.plain(shard.port).socket.write(beginning)
@@ -149,7 +149,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test('new options count for new handshakes, and open connections stay', async () => {
-    const shard = new TlsShard(native).echo(framed)
+    const shard = await new TlsShard(native).echo(framed).listening()
     const first = Peer.secure(shard.port)
     await shard.outcome()
     expect(() => shard.handshaker.configure(0, { ...SERVER, key: alice.key })).toThrow(/key values mismatch/)
@@ -166,7 +166,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test('discard and close end their sockets, and nothing is reported after close', async () => {
-    const shard = new TlsShard(native)
+    const shard = await new TlsShard(native).listening()
     shard.onSecured = (descriptor) => shard.handshaker.discard(descriptor)
     await Peer.secure(shard.port).closed
     const stalled = Peer.plain(shard.port)
@@ -178,7 +178,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test('a socket without a handshake is not added as TLS, and a note is taken once', async () => {
-    const shard = new TlsShard(native)
+    const shard = await new TlsShard(native).listening()
     const client = Peer.plain(shard.port)
     const descriptor = await new Promise<number>((resolve) => (shard.onAccepted = resolve))
     for (const note of ['first', 'User:zoë \ud800']) native.attachNote(descriptor, note)
@@ -189,7 +189,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
 
   describe('as a client', () => {
     async function connectTo(port: number, host: string, checksHost = true) {
-      const shard = new TlsShard(native)
+      const shard = await new TlsShard(native).listening()
       shard.onSecured = (descriptor) => shard.add(descriptor, ADD_TLS | ADD_OUTBOUND | ADD_TRUSTED)
       shard.handshaker.configure(1, { ...SERVER, ...alice, peerCertificate: 'required' })
       shard.handshaker.connect(7, 1, '127.0.0.1', port, host, checksHost)

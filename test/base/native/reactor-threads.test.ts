@@ -42,7 +42,8 @@ async function startThread(options: { waitMs?: number; hangs?: boolean; hasBlock
 function listen(take: (descriptor: number) => void): number {
   const acceptor = native.createAcceptor(take)
   cleanups.push(() => acceptor.close())
-  return acceptor.listen(0, '127.0.0.1', 0, 128)
+  // The add-on binds at once.
+  return acceptor.listen(0, '127.0.0.1', 0, 128) as number
 }
 
 function dial(port: number): Socket {

@@ -109,6 +109,7 @@ describe.each([
   }
 
   async function connected(shard: SmallShard): Promise<{ client: Client; connection: number }> {
+    await shard.listening()
     const before = shard.connections.length
     const client = dial(shard.port)
     await shard.until(() => shard.connections.length > before)
@@ -387,7 +388,7 @@ describe.each([
 
   describe('output', () => {
     test('pipelined requests of 100 connections each get their responses in order', async () => {
-      const shard = open()
+      const shard = await open().listening()
       shard.onFrame = (connection, bytes) => shard.send(connection, framed(bytes))
       const requests = Array.from({ length: 100 }, (_, index) =>
         Buffer.concat(Array.from({ length: 20 }, (_, nth) => framed(patterned(8 + ((index * nth) % 700), nth)))),

@@ -74,7 +74,8 @@ export class SmallShard {
   readonly tables: ReactorTables
   readonly reactor: Reactor
   readonly acceptor: Acceptor
-  readonly port: number
+  /** With the stand-in it is 0 until `listening` has resolved. */
+  port = 0
   /** Everything but frames, in order. */
   readonly happenings: Happening[] = []
   /** The numbers of accepted connections, in order. */
@@ -90,6 +91,7 @@ export class SmallShard {
   /** No block goes to the window of accepted connections while this is set. */
   isOutOfBlocks = false
 
+  readonly #bound: number | Promise<number>
   readonly #arena: Uint8Array
   readonly #scratch: number
   #scratchUsed = 0
@@ -130,11 +132,19 @@ export class SmallShard {
     this.onAccepted = (descriptor) => this.add(descriptor)
     this.reactor = native.createReactor(this.tables, (rows) => this.#tick(rows))
     this.acceptor = native.createAcceptor((descriptor) => this.onAccepted(descriptor))
-    this.port = this.acceptor.listen(7, '127.0.0.1', 0, 128)
+    this.#bound = this.acceptor.listen(7, '127.0.0.1', 0, 128)
+    if (typeof this.#bound === 'number') this.port = this.#bound
+    // A test that needs no port may end before it is bound.
+    else this.#bound.catch(() => undefined)
     this.flush()
   }
 
   // --- what a test does
+
+  async listening(): Promise<this> {
+    this.port = await this.#bound
+    return this
+  }
 
   /** Bytes, copied into the arena first. */
   send(connection: number, bytes: Uint8Array): void {

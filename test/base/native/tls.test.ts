@@ -77,13 +77,14 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   const native = loadNative({ ...process.env, MILLRACE_NATIVE: mode })
 
   async function connected(shard: TlsShard, maxVersion: 'TLSv1.2' | 'TLSv1.3' = 'TLSv1.3'): Promise<Peer> {
+    await shard.listening()
     const client = Peer.secure(shard.port, { maxVersion })
     await Promise.all([once(client.socket, 'secureConnect'), shard.outcome()])
     return client
   }
 
   test('a request in the same packet as the end of the handshake is served', async () => {
-    const shard = new TlsShard(native).echo(framed)
+    const shard = await new TlsShard(native).echo(framed).listening()
     const held: Buffer[] = []
     const client = relayed(shard.port, (bytes, wire) => {
       held.push(bytes)
@@ -100,7 +101,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     async (version) => {
       const seed = Number(process.env.SEED ?? Date.now() % 1e9)
       const below = seededIntegers(seed)
-      const shard = new TlsShard(native, {}, { eventRows: 256, blocks: 256 })
+      const shard = await new TlsShard(native, {}, { eventRows: 256, blocks: 256 }).listening()
       let needs = 0
       shard.onTick = () => {
         for (const [, , length] of shard.happened('need').slice(needs)) {
@@ -133,7 +134,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
 
   test('input that is decrypted already waits while the connection is paused, and comes without new bytes', async () => {
     // One record has more frames than the table has rows.
-    const shard = new TlsShard(native, {}, { eventRows: 256 })
+    const shard = await new TlsShard(native, {}, { eventRows: 256 }).listening()
     const client = await connected(shard)
     shard.onTick = () => shard.frames.length > 0 && shard.pause(0)
     client.socket.write(Buffer.concat(Array(1000).fill(request)))
@@ -149,7 +150,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test('input waits without ticks while there is no window', async () => {
-    const shard = new TlsShard(native, {}, { blockBytes: 32 * 1024 })
+    const shard = await new TlsShard(native, {}, { blockBytes: 32 * 1024 }).listening()
     const client = await connected(shard)
     shard.isOutOfBlocks = true
     client.socket.write(Buffer.concat(Array(90).fill(framed(randomBytes(1000)))))
@@ -168,7 +169,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     async (version) => {
       const seed = Number(process.env.SEED ?? Date.now() % 1e9)
       const below = seededIntegers(seed)
-      const shard = new TlsShard(native, {}, { outputBytesMax: 8 * MEBIBYTE })
+      const shard = await new TlsShard(native, {}, { outputBytesMax: 8 * MEBIBYTE }).listening()
       const client = await connected(shard, version)
       client.socket.pause()
       const contents = randomBytes(2 * MEBIBYTE)
@@ -201,7 +202,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   )
 
   test('a file that is too short, and a client that never reads, close the connection and return the tokens', async () => {
-    const shard = new TlsShard(native)
+    const shard = await new TlsShard(native).listening()
     await connected(shard)
     shard.sendFile(0, fileWith(randomBytes(20_000)), 0, 30_000, 1)
     shard.flush()
@@ -220,7 +221,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test('a client that has closed its side still gets its responses, up to the close', async () => {
-    const shard = new TlsShard(native)
+    const shard = await new TlsShard(native).listening()
     const client = await connected(shard)
     client.socket.end(request)
     await shard.until(() => shard.happenings.length > 0)
@@ -233,7 +234,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test('the token of an empty lease returns only when the socket has taken all before it', async () => {
-    const shard = new TlsShard(native)
+    const shard = await new TlsShard(native).listening()
     const client = await connected(shard)
     client.socket.pause()
     client.socket.end(request)
@@ -258,7 +259,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test('a damaged record closes the connection, and the client is told why', async () => {
-    const shard = new TlsShard(native)
+    const shard = await new TlsShard(native).listening()
     let isDamaged = false
     const client = relayed(shard.port, (bytes, wire) =>
       wire.write(isDamaged ? Buffer.concat([bytes.subarray(0, -4), Buffer.alloc(4)]) : bytes),
@@ -283,7 +284,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   })
 
   test.runIf(hasProgram('openssl'))('a key update is served', async () => {
-    const shard = new TlsShard(native).echo(() => Buffer.from(`response ${++responses}\n`))
+    const shard = await new TlsShard(native).echo(() => Buffer.from(`response ${++responses}\n`)).listening()
     let responses = 0
     const openssl = spawn('openssl', ['s_client', '-connect', `127.0.0.1:${shard.port}`, '-tls1_3', '-msg'])
     onTestFinished(() => void openssl.kill())
@@ -302,13 +303,13 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   test.runIf(hasProgram('openssl')).each(['-tls1_2', '-tls1_3'])(
     'with %s a request for a certificate names the authorities',
     async (version) => {
-      const shard = new TlsShard(native, { peerCertificate: 'requested' })
+      const shard = await new TlsShard(native, { peerCertificate: 'requested' }).listening()
       expect(await namedAuthorities(shard, version)).toEqual(['test authority'])
     },
   )
 
   test('one token may be shorter than a request', async () => {
-    const shard = new TlsShard(native)
+    const shard = await new TlsShard(native).listening()
     const client = await connected(shard)
     shard.expectToken(0)
     shard.flush()
@@ -322,7 +323,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     [0, 1],
     [ADD_TRUSTED, 0],
   ])('with the flags %i a long first frame asks for a place %i times', async (flags, needs) => {
-    const shard = new TlsShard(native, {}, { firstFrameBytesMax: 8192 })
+    const shard = await new TlsShard(native, {}, { firstFrameBytesMax: 8192 }).listening()
     shard.onSecured = (descriptor) => shard.add(descriptor, ADD_TLS | flags)
     const client = await connected(shard)
     client.socket.write(framed(Buffer.alloc(30_000)).subarray(0, needs > 0 ? 10_000 : undefined))

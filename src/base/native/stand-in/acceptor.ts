@@ -1,26 +1,11 @@
 // The stand-in's Acceptor: node:net servers in the thread of the reactor that takes the sockets. A "descriptor" here is
 // a number in a table of accepted sockets, from which `takeAccepted` removes them.
-//
-// A listener must be bound when `listen` returns, but net.Server binds asynchronously. So the socket is created, bound
-// and put into listening through Node's internal handle first, and the server gets that handle.
 
-import { createServer, isIPv4, isIPv6, type Server, type Socket } from 'node:net'
-import { getSystemErrorName } from 'node:util'
+import { once } from 'node:events'
+import { type AddressInfo, createServer, isIP, isIPv6, type Server, type Socket } from 'node:net'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import type { Acceptor, OnAccepted } from '../contract.ts'
 import { systemError } from './system-error.ts'
-
-interface TcpHandle {
-  bind(address: string, port: number): number
-  bind6(address: string, port: number, flags: number): number
-  listen(backlog: number): number
-  getsockname(out: { port?: number }): number
-  close(): void
-}
-interface TcpBinding {
-  TCP: new (kind: number) => TcpHandle
-  constants: { SERVER: number; UV_TCP_IPV6ONLY: number }
-}
 
 const accepted = new Map<number, Socket>()
 const notes = new Map<number, string>()
@@ -63,10 +48,9 @@ export class StandInAcceptor implements Acceptor {
     this.#onAccepted = onAccepted
   }
 
-  listen(listener: number, address: string, port: number, backlog: number): number {
+  async listen(listener: number, address: string, port: number, backlog: number): Promise<number> {
     if (this.#isClosed) throw systemError('listen', 'EBADF')
-    if (!(port >= 0 && port <= 65535)) throw systemError('listen', 'EINVAL')
-    const handle = bindAndListen(address, port, backlog)
+    if (isIP(address) === 0 || !(port >= 0 && port <= 65535)) throw systemError('listen', 'EINVAL')
     // Half-open, because a client that has sent FIN still reads its responses. Paused, so that nothing is read before a
     // reactor takes it.
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, (socket) => {
@@ -78,11 +62,13 @@ export class StandInAcceptor implements Acceptor {
       if (this.#backoffTimer === undefined) handOver()
       else this.#deferred.push(handOver)
     })
-    server.listen(handle, backlog).unref()
-    this.#servers.push(server)
-    const bound: { port?: number } = {}
-    handle.getsockname(bound)
-    return bound.port!
+    await bind(server, address, port, backlog)
+    if (this.#isClosed) {
+      server.close()
+      throw systemError('listen', 'EBADF')
+    }
+    this.#servers.push(server.unref())
+    return (server.address() as AddressInfo).port
   }
 
   pause(ms: number): void {
@@ -107,16 +93,13 @@ export function plainAddress(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)/, '')
 }
 
-function bindAndListen(address: string, port: number, backlog: number): TcpHandle {
-  const binding = (process as unknown as { binding(name: string): unknown }).binding('tcp_wrap') as TcpBinding
-  const handle = new binding.TCP(binding.constants.SERVER)
-  const flags = address === '::' ? 0 : binding.constants.UV_TCP_IPV6ONLY
-  let status = -22
-  if (isIPv4(address)) status = handle.bind(address, port)
-  else if (isIPv6(address)) status = handle.bind6(address, port, flags)
-  // libuv reports an address in use here only.
-  if (status === 0) status = handle.listen(backlog)
-  if (status === 0) return handle
-  handle.close()
-  throw systemError('listen', getSystemErrorName(status))
+async function bind(server: Server, host: string, port: number, backlog: number): Promise<void> {
+  const ipv6Only = isIPv6(host) && host !== '::'
+  try {
+    // Without `exclusive`, the workers of a node:cluster would share the socket.
+    await once(server.listen({ host, port, backlog, ipv6Only, exclusive: true }), 'listening')
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    throw code === undefined ? error : systemError('listen', code)
+  }
 }

@@ -98,8 +98,8 @@ export class Acceptors {
     this.#rate = new AcceptRate(perSecond, this.#options.clock.nowMs())
   }
 
-  /** Returns the bound port. Throws `{ code, errno }`. */
-  listen(listener: number, address: string, port: number, backlog: number): number {
+  /** Resolves to the bound port. Rejects with `{ code, errno }`. */
+  async listen(listener: number, address: string, port: number, backlog: number): Promise<number> {
     return this.#acceptor.listen(listener, address, port, backlog)
   }
 

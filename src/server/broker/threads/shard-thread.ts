@@ -236,7 +236,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       checkpoint: () => shard.checkpoint(),
       open: () => shard.open().then(kernelThreadId),
       openEmpty: () => shard.logs.storage.openEmpty(),
-      listen: (...where) => acceptor.listen(...where),
+      listen: async (...where) => acceptor.listen(...where),
       accept: (...socket) => loop.connections.accept(...socket),
 
       applyMetadata(slice) {

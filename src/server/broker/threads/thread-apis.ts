@@ -85,7 +85,7 @@ export interface ShardApi {
    * Only for the stand-in, whose sockets live on the shard. Returns the bound port. Rejects if the address cannot be
    * bound.
    */
-  listen(listener: number, address: string, port: number, backlog: number): number
+  listen(listener: number, address: string, port: number, backlog: number): Promise<number>
   /** Takes a socket where the ring from the control thread belongs to the engine. */
   accept(descriptor: number, listener: number, addressSlot: number): void
 
