@@ -35,6 +35,7 @@ import {
 } from '../../../src/base/native/contract.ts'
 import { loadAddon } from '../../../src/base/native/load.ts'
 import { StandInDiskQueue } from '../../../src/base/native/stand-in/disk-queue.ts'
+import { errnoOfFailure } from '../../../src/base/native/stand-in/system-error.ts'
 import { seededIntegers } from '../../kit/random.ts'
 import { hasProgram } from '../../kit/run.ts'
 
@@ -458,4 +459,10 @@ test('the buffer for O_DIRECT is left out of a fork', () => {
   const queue = new AddonDiskQueue([], progress, -1, 1 << 20)
   expect(unforkedCount()).toBeGreaterThan(0)
   queue.close()
+})
+
+test('a failure has an errno also if its error has only a code, or nothing', () => {
+  const { ENOSPC, EIO } = osConstants.errno
+  const errors = [{ errno: -ENOSPC, code: 'ENOSPC' }, { code: 'ENOSPC' }, {}]
+  expect(errors.map(errnoOfFailure)).toEqual([ENOSPC, ENOSPC, EIO])
 })

@@ -4,8 +4,7 @@
 // does it, and `wake` replaces the doorbell. `close` cannot wait without the event loop. Tasks in flight complete after
 // it has returned, so leave file descriptors open until PROGRESS_DONE has reached the last ticket.
 
-import { fdatasync, writev } from 'node:fs'
-import { errnoOf } from '../../lib/errno.ts'
+import { fdatasync, write, writev } from 'node:fs'
 import { setTimeout } from '../../lib/timers.ts'
 import {
   type ArenaBytes,
@@ -28,6 +27,7 @@ import {
   PROGRESS_WRITTEN,
   SLICE_WORDS,
 } from '../contract.ts'
+import { errnoOfFailure } from './system-error.ts'
 import { wake } from './wake.ts'
 
 const ticketsMax = 64
@@ -127,7 +127,7 @@ export class StandInDiskQueue implements DiskQueue {
 
   /** Writes all of the slices, continuing after short writes. */
   #write(task: Task, slices: readonly Uint8Array[], position: number): void {
-    writev(task.descriptor, slices, position, (error, written) => {
+    const onWritten = (error: NodeJS.ErrnoException | null, written: number) => {
       if (error !== null) {
         if (this.#waitsForRoom(error)) setTimeout(() => this.#write(task, slices, position), roomWaitMs).unref()
         else this.#fail(task, error)
@@ -136,9 +136,12 @@ export class StandInDiskQueue implements DiskQueue {
       this.#publishWaiting(0)
       const rest = after(slices, written)
       if (rest.length === 0) this.#written(task)
-      else if (written === 0) this.#fail(task, { errno: -errnoOf('EIO') })
+      else if (written === 0) this.#fail(task, { code: 'EIO' })
       else this.#write(task, rest, position + written)
-    })
+    }
+    // Deno's writev copies the slices into memory that is not aligned, which O_DIRECT refuses.
+    if (slices.length === 1) write(task.descriptor, slices[0]!, 0, slices[0]!.length, position, onWritten)
+    else writev(task.descriptor, slices, position, onWritten)
   }
 
   #waitsForRoom({ code = '' }: NodeJS.ErrnoException): boolean {
@@ -172,8 +175,8 @@ export class StandInDiskQueue implements DiskQueue {
     wake()
   }
 
-  #fail(task: Task, error: { errno?: number | undefined }): void {
-    Atomics.store(this.#progress, PROGRESS_ERRNO, -(error.errno ?? 0))
+  #fail(task: Task, error: Pick<NodeJS.ErrnoException, 'errno' | 'code'>): void {
+    Atomics.store(this.#progress, PROGRESS_ERRNO, errnoOfFailure(error))
     Atomics.store(this.#progress, PROGRESS_FAILED, task.ticket)
     wake()
   }

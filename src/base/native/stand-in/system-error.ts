@@ -13,3 +13,8 @@ export function systemError(syscall: string, code: string): SystemError {
   const errno = errnoOf(code)
   return Object.assign(new Error(`${syscall}: ${code}`), { code, errno, syscall })
 }
+
+/** It is positive, because 0 would mean that nothing has failed. Deno's errors of files have only a `code`. */
+export function errnoOfFailure({ errno, code = 'EIO' }: Pick<NodeJS.ErrnoException, 'errno' | 'code'>): number {
+  return errno ? Math.abs(errno) : errnoOf(code)
+}
