@@ -2,10 +2,14 @@
 // The entry of the millrace command. Scripts and probes ask for the version, so it is printed without loading the
 // commands, which takes longer than the start of Node itself.
 import { installedPackage } from '../../base/lib/package-folder.ts'
+import { lacksPermissions, NEEDS_PERMISSIONS } from '../../base/native/deno-permissions.ts'
 import { reportOutputError } from './output-error.ts'
 
 const [first] = process.argv.slice(2)
-if (first === '--version' || first === '-v') {
+if (lacksPermissions()) {
+  process.stderr.write(`${NEEDS_PERMISSIONS}\n`)
+  process.exitCode = 1
+} else if (first === '--version' || first === '-v') {
   process.stdout.on('error', reportOutputError)
   process.stdout.write(`${installedPackage().version}\n`)
 } else {

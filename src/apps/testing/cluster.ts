@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto'
 import { checkOptions, type OptionKinds } from '../../base/config/options.ts'
 import { loadSettings } from '../../base/config/settings.ts'
 import { asyncDispose } from '../../base/lib/async-dispose.ts'
+import { otherRuntime } from '../../base/lib/platform.ts'
 import { coordinatorPartition } from '../../base/model/coordinator-partition.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
@@ -120,6 +121,9 @@ export class Cluster {
     if (!Number.isInteger(nodes) || nodes < 1 || nodes > NODES_MAX)
       throw new RangeError(`Cluster.start: nodes is ${nodes}, not 1 to ${NODES_MAX}`)
     checkTopics('Cluster.start', topics)
+    // A killed node would keep its ports and the lock of its directory.
+    if (otherRuntime === 'Deno')
+      throw new Error("Cluster.start: Deno cannot kill a node's thread. Run this with Node, or use Broker.start")
     notePlatform()
     for (let starts = 1; ; starts++) {
       try {

@@ -4,7 +4,8 @@ export const isLinux = process.platform === 'linux'
 export const isWindows = process.platform === 'win32'
 export const isMacos = process.platform === 'darwin'
 
-/** Bun lacks the functions of libuv that the add-on calls, and would crash. */
-const isBun = process.versions.bun !== undefined
-export const hasAddon = isLinux && !isBun
-export const platformName = isBun ? 'Bun' : process.platform
+/** The runtime's name, unless it is Node. */
+export const otherRuntime = ['Bun', 'Deno'].find((name) => name.toLowerCase() in process.versions)
+/** Bun and Deno lack functions of libuv that the add-on calls, and a call of one would end the process. */
+export const hasAddon = isLinux && otherRuntime === undefined
+export const platformName = otherRuntime ?? process.platform

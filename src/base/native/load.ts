@@ -28,6 +28,7 @@ import type {
   RecordSieve,
 } from './contract.ts'
 import * as contract from './contract.ts'
+import { lacksPermissions, NEEDS_PERMISSIONS } from './deno-permissions.ts'
 import { standIn } from './stand-in/stand-in.ts'
 import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
@@ -86,9 +87,10 @@ export function loadNative(environment: NodeJS.ProcessEnv = process.env): Native
 
 let isPlatformNoted = hasAddon
 
-/** Says once that this system has no add-on. */
+/** Says once that this system has no add-on. Throws if the runtime does not let a broker run. */
 export function notePlatform(): void {
   if (isPlatformNoted) return
+  if (lacksPermissions()) throw new Error(NEEDS_PERMISSIONS)
   isPlatformNoted = true
   process.stderr.write(
     `millrace: on ${platformName} it runs in plain JavaScript: right for development and tests, but slow\n`,

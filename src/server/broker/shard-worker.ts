@@ -7,6 +7,8 @@ import type { ShardData } from './threads/thread-apis.ts'
 
 const port = parentPort
 assert(port !== null, 'a shard runs in a worker thread')
+// Deno's port has no `close`. Its workers end as those of a browser do.
+port.close ??= () => (globalThis as unknown as { close(): void }).close()
 port.once('message', (data: ShardData) => {
   loadNative().nameThread(`shard-${data.shardIndex}`)
   runShard(data, port, true)
