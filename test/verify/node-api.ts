@@ -2,7 +2,7 @@
 // under bundlers and frameworks.
 //
 //   npm run verify -- node-api [--small] [--seed N]
-//     [--only kills,handlers,deployments,memory,peers,package,toolchains,frameworks,service]
+//     [--only kills,handlers,deployments,memory,peers,package,toolchains,runtimes,frameworks,service]
 //
 // It needs Debian's postgresql, kcat and Java.
 
@@ -16,6 +16,7 @@ import { kills } from './node-api/kills.ts'
 import { memory } from './node-api/memory.ts'
 import { packed } from './node-api/packed.ts'
 import { peers } from './node-api/peers.ts'
+import { runtimes } from './node-api/runtimes.ts'
 import { toolchains } from './node-api/toolchains.ts'
 
 await verify('node-api', { only: { type: 'string' }, seed: SEED_OPTION }, ({ only, small, seed }, report) =>
@@ -28,6 +29,7 @@ await verify('node-api', { only: { type: 'string' }, seed: SEED_OPTION }, ({ onl
       peers,
       package: packed,
       toolchains,
+      runtimes,
       frameworks,
       service: (each) => exampleService(each, small),
     },
