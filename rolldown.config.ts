@@ -8,7 +8,7 @@
 //
 // Every bundle lies one folder below dist/, because src/base/lib/package-folder.ts finds the package's root from there.
 import { chmodSync, readFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, join } from 'node:path/posix'
 import { defineConfig, type Plugin } from 'rolldown'
 import { builtNameOf } from './src/base/lib/package-folder.ts'
 
@@ -40,6 +40,9 @@ const LOADED_APART = [
 
 /** What the package exports, by its name in dist/esm/ and dist/cjs/. */
 const EXPORTED = { index: 'index', client: 'apps/node-api/index', pino: 'apps/engine/pino' }
+
+/** The bundler also asks about the paths that it has resolved, and on Windows those begin with a drive or a server. */
+const PACKAGE = /^(?![a-z]:)[^./\\]/i
 
 const loadedApart: Plugin = {
   name: 'loaded apart',
@@ -120,7 +123,7 @@ const imported = defineConfig({
     ),
   },
   platform: 'node',
-  external: /^[^./]/,
+  external: PACKAGE,
   plugins: [declarations('.ts'), ascii],
   output: { dir: 'dist/esm', chunkFileNames: '[name].js', comments: false },
 })
@@ -128,7 +131,7 @@ const imported = defineConfig({
 const required = defineConfig({
   input: exported,
   platform: 'node',
-  external: /^[^./]/,
+  external: PACKAGE,
   plugins: [declarations('.cts')],
   output: {
     dir: 'dist/cjs',

@@ -2,7 +2,7 @@
 // unchanged, so both packages have the same client.
 //
 //   node scripts/pack-client.mjs [DESTINATION]      after npm run build:ts; prints the tarball's path
-import { execFileSync } from 'node:child_process'
+import { execSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
 import { tmpdir } from 'node:os'
@@ -49,8 +49,10 @@ try {
   cpSync(join(ROOT, 'scripts/client-readme.md'), join(stage, 'README.md'))
   writeFileSync(join(stage, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
   const destination = resolve(process.argv[2] ?? '.')
-  execFileSync('npm', ['pack', '--silent', '--pack-destination', destination], {
+  // On Windows npm is a batch file, which only a shell can start. A variable carries the path past the shell's quoting.
+  execSync('npm pack --silent', {
     cwd: stage,
+    env: { ...process.env, npm_config_pack_destination: destination },
     stdio: ['ignore', 'ignore', 'inherit'],
   })
   process.stdout.write(`${join(destination, `${NAME}-${main.version}.tgz`)}\n`)
