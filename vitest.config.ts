@@ -1,8 +1,7 @@
 import { availableParallelism } from 'node:os'
-import { relative } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestCase, type TestSpecification } from 'vitest/node'
-import { DURATIONS_MS, GATE_FILES, QUICK_FILES, TEST_FILES } from './test/tiers/files.ts'
+import { DURATIONS_MS, GATE_FILES, nameOf, QUICK_FILES, TEST_FILES } from './test/tiers/files.ts'
 import { ResultsReporter } from './test/tiers/reporter.ts'
 
 /** Without a tier, vitest runs every test of the files that it is given. See CONTRIBUTING.md. */
@@ -36,7 +35,7 @@ function isInTier({ tags }: TestCase): boolean {
 /** The longest files come first, so that all cores are busy to the end. For a canary the shortest do. */
 class ByDuration extends BaseSequencer {
   override async sort(specifications: TestSpecification[]): Promise<TestSpecification[]> {
-    const msOf = ({ moduleId }: TestSpecification) => DURATIONS_MS[relative('test', moduleId)] ?? 0
+    const msOf = ({ moduleId }: TestSpecification) => DURATIONS_MS[nameOf(moduleId)] ?? 0
     const order = HAS_CANARY ? -1 : 1
     return specifications.toSorted(
       (a, b) => a.project.name.localeCompare(b.project.name) || order * (msOf(b) - msOf(a)),

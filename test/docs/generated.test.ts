@@ -1,5 +1,4 @@
 // The generated tables of the manual are current and complete.
-import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { CITED_RESULTS } from '../../scripts/pages/cited-results.ts'
 import { commonFact, ResultPage } from '../../scripts/pages/result-page.ts'
@@ -7,15 +6,15 @@ import { GENERATED, regenerate } from '../../scripts/pages/write.ts'
 import { DEFINITIONS } from '../../src/base/config/definitions.ts'
 import { topicConfigs } from '../../src/base/config/topic-configs.ts'
 import { brokerApis, controllerApis } from '../../src/server/api/table.ts'
-import { readPage } from './manual.ts'
+import { projectPaths } from '../tidy/source-files.ts'
+import { ROOT, readPage } from './manual.ts'
 
 test.each(Object.keys(GENERATED))('%s is current; if not, `npm run docs:pages` writes it', async (page) => {
   expect(readPage(page)).toBe(await regenerate(page))
 })
 
 test('only the results that the manual cites are committed', () => {
-  const cwd = new URL('../../bench/results', import.meta.url)
-  const files = execFileSync('git', ['ls-files'], { cwd, encoding: 'utf8' }).trim().split('\n')
+  const files = projectPaths(ROOT).flatMap((path) => /^bench\/results\/(.*)/.exec(path)?.[1] ?? [])
   const names = new Set(files.map((file) => file.replace(/\.\w+$/, '')))
   expect([...names].sort()).toEqual(CITED_RESULTS.map(({ name }) => name).sort())
 })

@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
 import { CAPABILITIES, RELEASES } from '../../src/base/model/capabilities/table.ts'
 import { EXTENSIONS } from './extensions.ts'
@@ -5,7 +6,7 @@ import { PRIVATE_TIMESTAMPS, privateTags } from './private-protocol.ts'
 import { namedReleases, readSigns } from './releases.ts'
 import { parseSources, projectFiles } from './source-files.ts'
 
-const files = projectFiles(new URL('../..', import.meta.url).pathname)
+const files = projectFiles(fileURLToPath(new URL('../..', import.meta.url)))
 const piece = (path: string, text: string) => new Map([[path, text]])
 
 describe('code asks for capabilities', () => {

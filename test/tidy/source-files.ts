@@ -1,19 +1,38 @@
 // Lists the project's files as git sees them, and parses the sources.
 import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
 import ts from 'typescript'
 
 /** The text of each file, by its path from the root of the project. */
 export type Files = ReadonlyMap<string, string>
 
 export function projectFiles(root: string): Files {
-  const listed = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], { cwd: root })
-  const paths = listed
-    .toString()
-    .split('\0')
-    .filter((path) => path !== '' && existsSync(join(root, path)))
+  const paths = projectPaths(root, '--others', '--exclude-standard').filter((path) => existsSync(join(root, path)))
   return new Map(paths.map((path) => [path, readFileSync(join(root, path), 'utf8')]))
+}
+
+/** Returns what git tracks, and what these flags of `git ls-files` add. A downloaded archive has no history to ask. */
+export function projectPaths(root: string, ...flags: readonly string[]): string[] {
+  if (!existsSync(join(root, '.git'))) return unignoredPaths(root)
+  const listed = execFileSync('git', ['ls-files', '-z', '--cached', ...flags], { cwd: root, encoding: 'utf8' })
+  return listed.split('\0').filter((path) => path !== '')
+}
+
+/** It knows as much of the syntax of .gitignore as ours uses: names, `*`, and a slash at either end. */
+function unignoredPaths(root: string): string[] {
+  const lines = readFileSync(join(root, '.gitignore'), 'utf8').trim().split('\n')
+  const patterns = ['.git', ...lines].map((line) => {
+    const name = line.replaceAll('/', '').replaceAll('.', '\\.').replaceAll('*', '[^/]*')
+    return new RegExp(`${line.startsWith('/') ? '^' : '(^|/)'}${name}$`)
+  })
+  const filesIn = (folder: string): string[] =>
+    readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+      const path = posix.join(folder, entry.name)
+      if (patterns.some((pattern) => pattern.test(path))) return []
+      return entry.isDirectory() ? filesIn(path) : [path]
+    })
+  return filesIn('.').sort()
 }
 
 export interface Import {
@@ -85,5 +104,5 @@ function importOf(from: string, node: ts.Node): Import | undefined {
 function toImport(from: string, specifier: ts.Node | undefined): Import | undefined {
   if (!specifier || !ts.isStringLiteralLike(specifier)) return undefined
   const isOurs = specifier.text.startsWith('.')
-  return { target: isOurs ? join(from, '..', specifier.text) : specifier.text, isOurs }
+  return { target: isOurs ? posix.join(from, '..', specifier.text) : specifier.text, isOurs }
 }

@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
 import { bannedUses } from './banned.ts'
 import {
@@ -24,7 +25,7 @@ import {
   unmeasuredFigures,
 } from './texts.ts'
 
-const files = projectFiles(new URL('../..', import.meta.url).pathname)
+const files = projectFiles(fileURLToPath(new URL('../..', import.meta.url)))
 const sources = parseSources(files)
 
 function pieces(written: Record<string, string>): Files {

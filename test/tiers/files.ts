@@ -1,14 +1,20 @@
 // Which tier runs a test file. Paths are relative to `test/`.
-import { readdirSync } from 'node:fs'
+import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import durations from '../durations.json' with { type: 'json' }
+import { pathsBelow, withSlashes } from '../kit/directories.ts'
 import quickTier from '../quick-tier.json' with { type: 'json' }
 
 export const TEST_FOLDER = fileURLToPath(new URL('..', import.meta.url))
 
-export const TEST_FILES = readdirSync(TEST_FOLDER, { recursive: true, encoding: 'utf8' })
+export const TEST_FILES = pathsBelow(TEST_FOLDER)
   .filter((path) => path.endsWith('.test.ts'))
   .sort()
+
+/** Returns the name of a test file in these lists. */
+export function nameOf(absolutePath: string): string {
+  return withSlashes(relative(TEST_FOLDER, absolutePath))
+}
 
 export const QUICK_FILES: readonly string[] = quickTier
 

@@ -2,6 +2,7 @@
 // a missing program cannot take tests out of a tier.
 import { relative } from 'node:path'
 import type { Reporter, TestCase, TestModule } from 'vitest/node'
+import { withSlashes } from '../kit/directories.ts'
 import { type Result, writeResults } from './results.ts'
 
 const MESSAGE_CHARACTERS_MAX = 1000
@@ -33,7 +34,7 @@ export class ResultsReporter implements Reporter {
   }
 
   #resultOf(file: TestModule): Result {
-    const name = relative('test', file.moduleId)
+    const name = withSlashes(relative('test', file.moduleId))
     // A file can fail while it loads, or in a hook.
     const failures = [file, ...file.children.allSuites()].flatMap((suite) => suite.errors().map(messageOf))
     const skips: string[] = []

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { PAGES, parseBlocks, ROOT, runnerOf } from '../docs/manual.ts'
+import { pathsBelow } from '../kit/directories.ts'
 import { SIMULATIONS } from '../simulation/planting/simulations.ts'
 import { SCRIPTS } from '../verify/lib/scripts.ts'
 import { DURATIONS_MS, GATE_FILES, QUICK_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
@@ -69,9 +70,7 @@ describe('the long tests', () => {
         !/^(features|tiers)\//.test(path) && /\btestCanaries[<(]/.test(readFileSync(join(TEST_FOLDER, path), 'utf8')),
     )
     expect(simulations.map(({ seeded }) => seeded).sort()).toEqual(withCanaries)
-    const modules = readdirSync(TEST_FOLDER, { recursive: true, encoding: 'utf8' }).filter((path) =>
-      /^(?!features\/|verify\/).*canaries\.ts$/.test(path),
-    )
+    const modules = pathsBelow(TEST_FOLDER).filter((path) => /^(?!features\/|verify\/).*canaries\.ts$/.test(path))
     expect(simulations.flatMap((each) => each.modules).sort()).toEqual(modules.sort())
     const files = simulations.flatMap(({ seeded, scripted }) => [seeded, ...scripted])
     expect(files.filter((path) => ![...QUICK_FILES, ...GATE_FILES].includes(path))).toEqual([])

@@ -1,6 +1,7 @@
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { DEFINITIONS } from '../../../src/base/config/definitions.ts'
 import { describeSettings } from '../../../src/base/config/describe.ts'
@@ -55,7 +56,7 @@ test('settings are frozen to the last listener, and survive being posted to a th
 })
 
 test('the server.properties that Kafka 4 ships starts, with one line for the keys that we don’t act on', () => {
-  const file = new URL('files/kafka-4-server.properties', import.meta.url).pathname
+  const file = fileURLToPath(new URL('files/kafka-4-server.properties', import.meta.url))
   const { settings, warnings } = loadSettings({ file, overrides: [] }, machine)
   expect(brokerListeners(settings)).toEqual([{ name: 'PLAINTEXT', host: '', port: 9092, protocol: 'PLAINTEXT' }])
   expect(settings['advertised.listeners'][0]).toMatchObject({ host: 'localhost', port: 9092 })
