@@ -11,7 +11,8 @@ import { readBytes } from '../settings-file.ts'
 import { decodeSettings } from '../settings-text.ts'
 import type { Given } from '../values.ts'
 
-const VARIABLE = /\$\{([^{}:]+):(?:([^{}:]*):)?([^{}]*)\}/g
+/** The colon of a drive, as in `C:\secrets`, does not end a path. */
+const VARIABLE = /\$\{([^{}:]+):(?:((?:[A-Za-z]:(?=[\\/]))?[^{}:]*):)?([^{}]*)\}/g
 const PACKAGE = 'org.apache.kafka.common.config.provider.'
 /** Each variable may read a file, and add its size to a setting. */
 const VARIABLES_MAX = 1000
