@@ -178,10 +178,14 @@ describe('a follower adapts its log to the leader', () => {
     const { first, topicId, near, topic, change } = partition
     first.respond(SESSION, topicId, { records: Buffer.concat([leadersBatch(['a'], 0), leadersBatch(['b'], 1)]) })
     const second = await nextOf(topicId)
-    // With another partition in the session, a fetch is sent while the truncation is in flight.
-    const other = await shards.partition({ leader: 2 })
+    // With another partition in the session, a fetch is sent while the truncation is in flight. Each shard has its
+    // own session.
+    let other = await shards.partition({ leader: 1 })
+    while (other.shard !== partition.shard) other = await shards.partition({ leader: 1 })
+    await other.change({ leader: 2 })
     second.respond(SESSION, topicId, { diverging: { epoch: 0, endOffset: 1 }, highWatermark: 1 })
     const third = await leader.next()
+    expect(third.session).toEqual([SESSION, 2])
     await change({ leader: 1, isr: [1] })
     let produced = await produce(near, topic, 0, batchOf(['c']))
     while (produced.errorCode === ErrorCode.NotLeaderOrFollower) {

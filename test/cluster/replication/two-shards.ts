@@ -31,6 +31,7 @@ export const directoryOf = (nodeId: number) => uuid(2000 + nodeId)
 export interface TestPartition {
   readonly topic: string
   readonly topicId: string
+  readonly shard: number
   /** A client whose connection is with the other shard. */
   readonly far: Client
   /** Clients whose connections are with the partition's shard. A connection's responses come in order. */
@@ -160,7 +161,7 @@ export class TwoShards {
     // With more connections there, the far one is not moved to the partition's shard.
     const [near, spare, far] = await Promise.all([shard, shard, 1 - shard].map((each) => this.connect(each)))
     const change = (change: Partial<PartitionChangeRecord>) => this.apply(partitionChange(id, 0, change))
-    return { topic, topicId: image.topicId, far: far!, near: near!, spare: spare!, change }
+    return { topic, topicId: image.topicId, shard, far: far!, near: near!, spare: spare!, change }
   }
 
   /** Returns the sum of a counter over both shards. */
