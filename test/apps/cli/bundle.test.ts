@@ -9,6 +9,7 @@ type Package = typeof import('../../../src/index.ts')
 const { Broker } = (await import(new URL('../../../dist/esm/index.js', import.meta.url).href)) as Package
 let broker: Awaited<ReturnType<typeof Broker.start>>
 const folder = mkdtempSync(join(tmpdir(), 'bundle-'))
+const out = join(folder, 'bundle.json.gz')
 
 beforeAll(async () => {
   broker = await Broker.start({ memory: true })
@@ -19,10 +20,8 @@ afterAll(async () => {
 })
 
 async function bundle(line: string, bootstrap: string) {
-  const out = join(folder, 'bundle.json.gz')
   writeFileSync(out, '', { mode: 0o644 })
   expect(await millrace(`bundle ${line} --out ${out}`, bootstrap)).toEqual(['exit 0', out])
-  expect(statSync(out).mode & 0o777).toBe(0o600)
   return JSON.parse(gunzipSync(readFileSync(out)).toString())
 }
 
@@ -50,4 +49,12 @@ test('without a broker, the bundle records the connection error', async () => {
     answer: null,
     errors: ['millrace: cannot connect to 127.0.0.1:1: connection refused'],
   })
+})
+
+test('only its owner may read a bundle, with a broker or without', async () => {
+  for (const bootstrap of [broker.bootstrap, '127.0.0.1:1']) {
+    rmSync(out, { force: true })
+    await bundle('', bootstrap)
+    expect(statSync(out).mode & 0o777).toBe(0o600)
+  }
 })

@@ -1,6 +1,6 @@
 // The settings of TLS, SASL and the authorizer, as a secured Kafka's server.properties and client.properties have them.
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { describeSettings } from '../../../src/base/config/describe.ts'
 import type { Environment } from '../../../src/base/config/environment.ts'
@@ -83,7 +83,7 @@ test('a listener reads a setting with the prefix of the mechanism, then with its
     listeners: {
       IN: {
         tls: {
-          keystore: { location: '/node.pem', password: 'secret-1' },
+          keystore: { location: resolve('/node.pem'), password: 'secret-1' },
           clientAuth: 'requested',
           protocols: ['TLSv1.2'],
         },
@@ -96,7 +96,7 @@ test('a listener reads a setting with the prefix of the mechanism, then with its
         },
         sasl: { mechanisms: [{ reauthMs: 3, users: [['alice', 'secret-5']] }, { reauthMs: 2 }] },
       },
-      MUTUAL: { tls: { clientAuth: 'required', truststore: { location: '/ca.pem' } }, sasl: null },
+      MUTUAL: { tls: { clientAuth: 'required', truststore: { location: resolve('/ca.pem') } }, sasl: null },
     },
     toBrokers: {
       tls: { checksHostName: true },
@@ -258,7 +258,7 @@ describe('open listeners', () => {
       MUTUAL,
       'listener.name.http.ssl.keystore.location=/web.pem',
     )
-    expect(http).toMatchObject({ keystore: { location: '/web.pem' }, clientAuth: 'none' })
+    expect(http).toMatchObject({ keystore: { location: resolve('/web.pem') }, clientAuth: 'none' })
   })
 })
 
@@ -492,7 +492,9 @@ describe('no setting of TLS or SASL is dropped in silence', () => {
       KAFKA_CLIENT_PASSWORDS: 'planted',
       KAFKA_TLS_SERVICE_HOST: '10.0.0.1',
     })
-    expect(settings.security.listeners.IN!.sasl!.mechanisms[0]!.jwt!.issuerTls!.truststore!.location).toBe('/ca.pem')
+    expect(settings.security.listeners.IN!.sasl!.mechanisms[0]!.jwt!.issuerTls!.truststore!.location).toBe(
+      resolve('/ca.pem'),
+    )
     expect(warnings).toEqual([
       '-Djavax.net.ssl.trustStorePassword (KAFKA_OPTS) is for Java, and has no effect: use the ssl.* settings',
       'KAFKA_CLIENT_PASSWORDS is no setting, and has no effect on TLS or SASL',

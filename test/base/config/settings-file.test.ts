@@ -1,8 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { loadSettings } from '../../../src/base/config/settings.ts'
+import { withSlashes } from '../../kit/directories.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'millrace-settings-file-'))
 const file = join(folder, 'server.properties')
@@ -31,14 +32,14 @@ test.each([
   ['blanks after the values, and : for =', Buffer.from('log.dirs : /srv/données \t\nnum.partitions 4 ')],
 ])('a settings file in %s is read as it was meant', (_, content) => {
   const { settings, warnings } = load(content)
-  expect(settings['log.dirs']).toEqual(['/srv/données'])
+  expect(settings['log.dirs']).toEqual([resolve('/srv/données')])
   expect(settings['num.partitions']).toBe(4)
   expect(warnings).toEqual([])
 })
 
 test('a line that is not UTF-8 is read as ISO-8859-1, as Java does, with a warning', () => {
   const { settings, warnings } = load(Buffer.from(text, 'latin1'))
-  expect(settings['log.dirs']).toEqual(['/srv/données'])
+  expect(settings['log.dirs']).toEqual([resolve('/srv/données')])
   expect(warnings).toEqual(['FILE:2 is not UTF-8: it is read as ISO-8859-1, as Apache Kafka reads it'])
 })
 
@@ -70,10 +71,10 @@ test('a directory that was made when the file was read or saved in another encod
   }
   for (const [who, name] of Object.entries(misreadBy)) {
     mkdirSync(join(folder, name))
-    const { settings, warnings } = load(`log.dirs=${folder}/données`)
+    const { settings, warnings } = load(`log.dirs=${withSlashes(folder)}/données`)
     expect(settings['log.dirs'], who).toEqual([join(folder, name)])
     expect(warnings).toEqual([
-      `log.dirs names FOLDER/données, but the data is in FOLDER/${name}: rename that while no broker runs`,
+      `log.dirs names ${join('FOLDER', 'données')}, but the data is in ${join('FOLDER', name)}: rename that while no broker runs`,
     ])
     rmSync(join(folder, name), { recursive: true })
   }
@@ -82,7 +83,7 @@ test('a directory that was made when the file was read or saved in another encod
 test('a directory whose name a shell would have changed is pointed out', () => {
   for (const name of ['"/data"', '~/data', `\${HOME}/data`, '/donn\uFFFDes']) {
     const { warnings } = load(`log.dirs=${name}`)
-    expect(warnings).toEqual([expect.stringMatching(/^log\.dirs is taken as it is written: the data is in \//)])
+    expect(warnings).toEqual([`log.dirs is taken as it is written: the data is in ${resolve(name)}`])
   }
 })
 

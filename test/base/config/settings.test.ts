@@ -60,7 +60,7 @@ test('the server.properties that Kafka 4 ships starts, with one line for the key
   const { settings, warnings } = loadSettings({ file, overrides: [] }, machine)
   expect(brokerListeners(settings)).toEqual([{ name: 'PLAINTEXT', host: '', port: 9092, protocol: 'PLAINTEXT' }])
   expect(settings['advertised.listeners'][0]).toMatchObject({ host: 'localhost', port: 9092 })
-  expect(settings['log.dirs']).toEqual(['/tmp/kraft-combined-logs'])
+  expect(settings['log.dirs']).toEqual([resolve('/tmp/kraft-combined-logs')])
   expect(warnings.map((line) => line.replace(`${file}:`, 'line '))).toEqual([
     'settings of Kafka that have no effect here: num.network.threads, num.io.threads, socket.send.buffer.bytes, ' +
       'socket.receive.buffer.bytes, num.recovery.threads.per.data.dir',
@@ -236,9 +236,9 @@ test('a node that names no controller but itself needs no other', () => {
 })
 
 test('data directories: log.dirs before log.dir', () => {
-  expect(load('log.dir=/a').settings['log.dirs']).toEqual(['/a'])
-  expect(load('log.dir=/a', 'log.dirs= /b ').settings['log.dirs']).toEqual(['/b'])
-  expect(load('log.dirs=/a, /b/../c').settings['log.dirs']).toEqual(['/a', '/c'])
+  expect(load('log.dir=/a').settings['log.dirs']).toEqual([resolve('/a')])
+  expect(load('log.dir=/a', 'log.dirs= /b ').settings['log.dirs']).toEqual([resolve('/b')])
+  expect(load('log.dirs=/a, /b/../c').settings['log.dirs']).toEqual([resolve('/a'), resolve('/c')])
   expect(problems('log.dirs=/a,/b/../a')[0]).toContain('names a directory twice')
   expect(problems('log.dirs=')[0]).toContain('names no directory')
 })

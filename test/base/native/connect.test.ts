@@ -1,8 +1,8 @@
 // Connections that the reactor opens, each history played on the add-on and on the stand-in, over 127.0.0.1.
 import { once } from 'node:events'
 import { createServer } from 'node:net'
-import { constants } from 'node:os'
 import { afterEach, describe, expect, test } from 'vitest'
+import { errnoOf } from '../../../src/base/lib/errno.ts'
 import { CLOSED_BY_ERROR, CLOSED_BY_PEER, WINDOW_OFFSET } from '../../../src/base/native/contract.ts'
 import { loadNative } from '../../../src/base/native/load.ts'
 import { framed, SmallShard } from './small-shard.ts'
@@ -56,7 +56,7 @@ describe.each([
     shard.send(connection, framed(Buffer.alloc(100)))
     shard.flush()
     await shard.until(() => shard.happenings.length > 0)
-    expect(shard.happenings).toEqual([['closed', connection, CLOSED_BY_ERROR, constants.errno.ECONNREFUSED]])
+    expect(shard.happenings).toEqual([['closed', connection, CLOSED_BY_ERROR, errnoOf('ECONNREFUSED')]])
     shard.forget(connection)
     shard.flush()
     expect(shard.connect(port)).toBe(connection)

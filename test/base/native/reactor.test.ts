@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { errnoOf } from '../../../src/base/lib/errno.ts'
 import {
   CLOSED_BAD_FRAME_LENGTH,
   CLOSED_BY_ERROR,
@@ -382,7 +383,7 @@ describe.each([
       shard.flush()
       client.socket.resetAndDestroy()
       await shard.until(() => shard.happened('closed').length === 1)
-      expect(shard.happenings).toEqual([['closed', connection, CLOSED_BY_ERROR, constants.errno.ECONNRESET]])
+      expect(shard.happenings).toEqual([['closed', connection, CLOSED_BY_ERROR, errnoOf('ECONNRESET')]])
     })
   })
 

@@ -1,4 +1,5 @@
 // An issuer of tokens behind a private authority, which asks for client certificates.
+import { resolve } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { LOGIN_MODULES } from '../../../src/base/config/security/classes.ts'
 import { loadSettings } from '../../../src/base/config/settings.ts'
@@ -23,7 +24,7 @@ afterAll(async () => {
 
 function nodeWith(jaasOptions: NodeSettings) {
   const options = Object.entries({ clientId: 'node', clientSecret: 'secret', ...jaasOptions }).map(
-    ([key, value]) => `${key}="${value}"`,
+    ([key, value]) => `${key}=${JSON.stringify(`${value}`)}`,
   )
   const overrides = propertiesOf({
     listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
@@ -49,7 +50,10 @@ test('the stores of the JAAS text serve for tokens and for keys', async () => {
 
 test.each([
   [{}, 'name its authority with ssl.truststore.location in the JAAS text'],
-  [{ 'ssl.truststore.location': '/no/such/file' }, 'ssl.truststore.location=/no/such/file cannot be read'],
+  [
+    { 'ssl.truststore.location': '/no/such/file' },
+    `ssl.truststore.location=${resolve('/no/such/file')} cannot be read`,
+  ],
 ])('with %o both say what is wrong', async (options, words) => {
   const { validator, problems, token } = nodeWith(options)
   await expect(token()).rejects.toThrow(words)

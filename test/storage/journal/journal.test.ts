@@ -4,6 +4,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Crc32c } from '../../../src/base/lib/crc32c.ts'
 import type { DiskFile } from '../../../src/base/lib/env.ts'
+import { errnoOf } from '../../../src/base/lib/errno.ts'
 import { Arena, createArenaMemory } from '../../../src/base/memory/arena.ts'
 import {
   DISK_QUIET,
@@ -310,7 +311,7 @@ describe('journal writes', () => {
   test('report a failure, and stop after it', () => {
     world.enqueue(100)
     world.journal.pump()
-    Atomics.store(world.progress, PROGRESS_ERRNO, 28)
+    Atomics.store(world.progress, PROGRESS_ERRNO, errnoOf('ENOSPC'))
     world.enqueue(100)
     world.journal.pump()
     expect(world.events).toEqual(['write the journal: ENOSPC'])

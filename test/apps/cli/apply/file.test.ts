@@ -76,7 +76,7 @@ test.each<[string | Buffer, string]>([
   [['a0: &a0 x', ...bomb].join('\n'), '17: with its aliases, the file has more than'],
   [`topics: ${'['.repeat(100)}${']'.repeat(100)}`, '1: it is nested deeper'],
 ])('file %# is refused with its line and cause', async (content, problem) => {
-  await expect(read(content)).rejects.toThrow(`/f:${problem}`)
+  await expect(read(content)).rejects.toThrow(`${join(root, 'f')}:${problem}`)
 })
 
 test.each([

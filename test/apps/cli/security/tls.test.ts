@@ -1,11 +1,11 @@
 // `millrace tls`: what it writes, and what it leaves alone.
 import { X509Certificate } from 'node:crypto'
-import { appendFileSync, copyFileSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { appendFileSync, copyFileSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { targetOf } from '../../../../src/apps/cli/bootstrap.ts'
 import { loadSettings } from '../../../../src/base/config/settings.ts'
-import { removeDirectory, temporaryDirectory } from '../../../kit/directories.ts'
+import { pathsBelow, removeDirectory, temporaryDirectory } from '../../../kit/directories.ts'
 import { millrace } from '../millrace.ts'
 
 const root = temporaryDirectory('tls')
@@ -16,14 +16,14 @@ async function initialized(name: string, hosts = 'one,10.0.0.1,fd00::1 two three
   const tls = (line: string) => millrace(`tls ${line} --dir ${dir}`)
   expect(await tls(`init ${hosts}`)).toContain('exit 0')
   const read = (file: string) => readFileSync(join(dir, file), 'utf8')
-  const names = () => readdirSync(dir, { recursive: true, encoding: 'utf8' }).filter((file) => file.includes('.'))
+  const names = () => pathsBelow(dir).filter((file) => file.includes('.'))
   const contents = () => Object.fromEntries(names().map((file) => [file, read(file)]))
   const settingsOf = (id: number) => loadSettings({ file: join(dir, `node-${id}/server.properties`), overrides: [] })
   return { dir, tls, read, names, contents, settingsOf }
 }
 
-test('each node gets settings without an open listener, and only certificates are readable by others', async () => {
-  const { dir, tls, names, settingsOf } = await initialized('whole')
+test('each node gets settings without an open listener', async () => {
+  const { tls, settingsOf } = await initialized('whole')
   expect(await tls('add five')).toContain('exit 0')
   const nodes = [1, 3, 4, 5].map(settingsOf)
   expect(nodes.flatMap(({ warnings }) => warnings)).toEqual([])
@@ -34,6 +34,11 @@ test('each node gets settings without an open listener, and only certificates ar
     ),
   ).toEqual(['1 broker,controller one', '3 broker,controller three', '4 broker four', '5 broker five'])
   expect(nodes.every(({ settings }) => settings['millrace.security.required'])).toBe(true)
+})
+
+test('only certificates are readable by others', async () => {
+  const { dir, tls, names } = await initialized('private')
+  expect(await tls('add five')).toContain('exit 0')
   const shared = names().filter((file) => (statSync(join(dir, file)).mode & 0o077) !== 0)
   expect(shared.filter((file) => !file.endsWith('ca.pem'))).toEqual([])
 })
