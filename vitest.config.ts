@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestCase, type TestSpecification } from 'vitest/node'
 import { DURATIONS_MS, GATE_FILES, nameOf, QUICK_FILES, TEST_FILES } from './test/tiers/files.ts'
+import { isFileLeftOut, LEFT_OUT_HERE } from './test/tiers/left-out.ts'
 import { ResultsReporter } from './test/tiers/reporter.ts'
 
 /** Without a tier, vitest runs every test of the files that it is given. See CONTRIBUTING.md. */
@@ -20,7 +21,7 @@ const isTogether = (path: string) => !ALONE.test(path)
 // Node reads these authorities at each start, which takes 0.2 s for a system's bundle. No test needs them.
 delete process.env.NODE_EXTRA_CA_CERTS
 
-const pathsOf = (files: readonly string[]) => files.map((path) => `test/${path}`)
+const pathsOf = (files: readonly string[]) => files.filter((path) => !isFileLeftOut(path)).map((path) => `test/${path}`)
 const files = TIER === 'gate' ? GATE_FILES : TEST_FILES
 const QUICK = [{ name: 'quick', include: pathsOf(QUICK_FILES), isolate: false }]
 const OTHERS = [
@@ -60,6 +61,10 @@ export default defineConfig({
     ...(TIER !== undefined && { tagsFilter: [TIER === 'long' ? 'long' : '!long'] }),
     // A runner takes a line for each test as a sign of progress.
     ...(REPORTS && { reporters: ['verbose', new ResultsReporter(REPORTS, isInTier)] }),
+    ...(LEFT_OUT_HERE.length > 0 && {
+      globalSetup: ['test/tiers/left-out.ts'],
+      setupFiles: ['test/tiers/skip-left-out.ts'],
+    }),
     ...(HAS_CANARY && {
       setupFiles: ['test/simulation/planting/setup.ts'],
       bail: 1,

@@ -8,6 +8,7 @@ import { SIMULATIONS } from '../simulation/planting/simulations.ts'
 import { SCRIPTS } from '../verify/lib/scripts.ts'
 import { DURATIONS_MS, GATE_FILES, QUICK_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
 import { GATE_SCRIPTS } from './gate-parts.ts'
+import { leftOutOn, OMISSIONS } from './left-out.ts'
 import { LONG_PARTS } from './long-parts.ts'
 import { chosenBy, stalestFirst } from './schedule.ts'
 
@@ -34,6 +35,20 @@ describe('the measured times', () => {
     // Four workers share the files, and two lanes the scripts. A run with 1,243 s by this sum took 1,471 s in all.
     const scriptsMs = sumOf(GATE_SCRIPTS.map(({ name }) => name))
     expect(sumOf(GATE_FILES) / 4 + scriptsMs / 2).toBeLessThan(1_450_000)
+  })
+})
+
+describe('what other systems leave out', () => {
+  test('is nothing on Linux', () => {
+    expect(leftOutOn('linux')).toEqual([])
+  })
+
+  test('names tests of `npm test` that exist', () => {
+    const stale = OMISSIONS.filter(
+      ({ file, title = '' }) =>
+        !QUICK_FILES.includes(file) || !readFileSync(join(TEST_FOLDER, file), 'utf8').includes(title),
+    )
+    expect(stale).toEqual([])
   })
 })
 
