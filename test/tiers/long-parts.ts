@@ -185,6 +185,13 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('test-runners', ['src/apps/testing']),
   script('install', PACKAGE),
   script('workflows', ['.github', '.ci']),
+  script('wine', PACKAGE, [
+    'scripts',
+    'src/base/lib',
+    'src/base/native/stand-in',
+    'src/apps/engine',
+    'src/apps/testing',
+  ]),
   script('container', BROKER),
   script('container-files', ['examples/container']),
   script('simulations', ['test/simulation']),
