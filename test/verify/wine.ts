@@ -17,7 +17,7 @@ import { runToEnd } from '../kit/run.ts'
 import { TEST_FILES, TEST_FOLDER } from '../tiers/files.ts'
 import { runParts } from './lib/parts.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
-import { LINKER, Windows, windowsPath } from './wine/windows.ts'
+import { LINKER, Windows } from './wine/windows.ts'
 
 /** cmd's form of the README's `export PATH=…`. */
 const SET_PATH = 'set PATH=%CD%\\node_modules\\.bin;%PATH%'
@@ -32,7 +32,7 @@ await verify('wine', { only: { type: 'string' } }, async ({ only }, report) => {
   requirePrograms('wine', 'wineserver', LINKER, 'micromamba', 'git')
   const windows = await Windows.start(join(report.directory, 'windows'))
   // Many homes on Windows have a space in their path.
-  const clone = join(report.directory, 'my clone')
+  const clone = join(windows.drive, 'my clone')
   // This is the default of Git for Windows. That program is missing here, so the tests get a folder without a history.
   await runToEnd(['git', 'clone', '--quiet', '--config', 'core.autocrlf=true', ROOT, clone])
   rmSync(join(clone, '.git'), { recursive: true })
@@ -53,18 +53,17 @@ await verify('wine', { only: { type: 'string' } }, async ({ only }, report) => {
   windows.end()
 
   async function usePackage(part: Report): Promise<void> {
-    const project = join(part.directory, 'my project')
-    const tarballOf = (name: string) => join(clone, `${name}-${manifest.version}.tgz`)
+    const project = join(windows.drive, 'my project')
     await windows.type(clone, ['npm pack'])
     await windows.type(clone, ['npm run pack:client'])
-    part.check(existsSync(tarballOf('millrace-client')), 'the client is packed')
+    part.check(existsSync(join(clone, `millrace-client-${manifest.version}.tgz`)), 'the client is packed')
 
     mkdirSync(project)
     writeFileSync(join(project, 'package.json'), '{ "name": "project", "private": true, "type": "module" }\n')
     const { vitest, kafkajs } = manifest.devDependencies
-    await windows.type(project, [
-      `npm install "${windowsPath(tarballOf('millrace'))}" vitest@${vitest} kafkajs@${kafkajs}`,
-    ])
+    await windows.type(project, [`npm install "../my clone/millrace-${manifest.version}.tgz"`])
+    // npm 10 can crash while it resolves the optional peers of vitest.
+    await windows.type(project, [`npm install --legacy-peer-deps vitest@${vitest} kafkajs@${kafkajs}`])
     await takeFirstSteps(project, 'millrace start -o', part)
     cpSync(join(project, 'node_modules/millrace/examples/vitest'), project, { recursive: true })
     await runTests(project, 'npx vitest run', part)

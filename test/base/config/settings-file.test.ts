@@ -103,5 +103,8 @@ test('a long value is shortened in a message', () => {
 
 test('a file that is no settings file is not read to its end', () => {
   expect(() => loadSettings({ file: '/dev/zero', overrides: [] })).toThrow('it has more than 1048576 bytes')
+})
+
+test('a folder is no settings file', () => {
   expect(() => loadSettings({ file: folder, overrides: [] })).toThrow('cannot be read: EISDIR')
 })

@@ -8,7 +8,7 @@ import { NodeProcess } from '../../kit/node-process.ts'
 import { type Environment, runToEnd } from '../../kit/run.ts'
 import { until } from '../../kit/until.ts'
 
-export const NODE_VERSION = '22.22.2'
+const NODE_VERSION = '22.22.2'
 export const LINKER = 'x86_64-w64-mingw32-ld'
 const ASSEMBLER = 'x86_64-w64-mingw32-as'
 const OUTPUT_CHARACTERS_SHOWN = 4000
@@ -17,7 +17,7 @@ const START_TIMEOUT_MS = 120_000
 const NPM_PATHS = ['cache', 'cafile']
 
 /** Wine shows the root of Linux as the drive Z. */
-export function windowsPath(path: string): string {
+function windowsPath(path: string): string {
   return `Z:${path.replaceAll('/', '\\')}`
 }
 
@@ -71,6 +71,8 @@ function npmEnvironment(): Environment {
 }
 
 export class Windows {
+  /** The folder of the drive C. A program that works there finds no /proc and no /dev, which Z would show it. */
+  readonly drive: string
   readonly #directory: string
   readonly #environment: Environment
   #count = 0
@@ -81,13 +83,14 @@ export class Windows {
     const env = windows.#environment
     process.once('exit', () => windows.end())
     await runToEnd(['winecfg', '-v', 'win10'], { env })
-    copyFileSync(buildRandomLibrary(), join(env.WINEPREFIX!, 'drive_c/windows/system32/bcryptprimitives.dll'))
+    copyFileSync(buildRandomLibrary(), join(windows.drive, 'windows/system32/bcryptprimitives.dll'))
     return windows
   }
 
   private constructor(directory: string) {
     mkdirSync(directory)
     this.#directory = directory
+    this.drive = join(directory, 'prefix/drive_c')
     // npm hands its settings to this script, and their paths mean nothing on Windows. Node would read the authorities
     // at each start, and the tests under Wine must not report to the runner of this script.
     const inherited = Object.keys(process.env).filter((name) => /^npm_|^NODE(_EXTRA_CA_CERTS)?$|^TEST_/.test(name))
