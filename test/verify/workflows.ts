@@ -1,4 +1,4 @@
-// Are the workflow files valid, and do they leave all work to the project's own scripts? Those also run without a forge.
+// Are the workflow files valid, and do they leave all work to the scripts in .ci, which also run without a forge?
 //
 //   npm run verify -- workflows     needs micromamba
 import { accessSync, constants, readdirSync, readFileSync } from 'node:fs'
