@@ -509,16 +509,19 @@ export interface Native {
   isAbandoned(descriptor: number): boolean
   /**
    * Reads a range of batches on another thread, up to the file's end. `headers` has the first 61 bytes of each batch.
+   * It is null in the stand-in.
    */
-  scanFile(
-    descriptor: number,
-    position: number,
-    length: number,
-  ): Promise<{ length: number; crc: number; headers: Buffer }>
+  readonly scanFile:
+    | ((
+        descriptor: number,
+        position: number,
+        length: number,
+      ) => Promise<{ length: number; crc: number; headers: Buffer }>)
+    | null
   readonly resolveName: ResolveName
-  /** A handshake that takes longer than `timeoutMs` fails. */
   /** It is null where only Node's threads can make file calls. */
   readonly createFileThreads: ((threadsMax: number, onDone: OnFileDone) => FileThreads) | null
+  /** A handshake that takes longer than `timeoutMs` fails. */
   createHandshaker(timeoutMs: number, onHandshake: OnHandshake): Handshaker
   /** Leaves a text for the thread that gets this socket next. It replaces an earlier one. */
   attachNote(descriptor: number, note: string): void

@@ -14,7 +14,7 @@ afterAll(() => removeDirectory(directory))
 function scan(bytes: Uint8Array, length = bytes.length) {
   writeFileSync(`${directory}/file`, Buffer.concat([Buffer.alloc(7), bytes]))
   const descriptor = openSync(`${directory}/file`, 'r')
-  return native.scanFile(descriptor, 7, length).finally(() => closeSync(descriptor))
+  return native.scanFile!(descriptor, 7, length).finally(() => closeSync(descriptor))
 }
 
 test('a scan has the CRC and every header, wherever a piece ends', async () => {
@@ -49,5 +49,5 @@ test('a scan of corrupt batches follows their lengths, and never goes backwards'
 
 test('an empty range has no header, and a failed read rejects', async () => {
   expect(await scan(Buffer.alloc(0), 10)).toEqual({ length: 0, crc: 0, headers: Buffer.alloc(0) })
-  await expect(native.scanFile(-1, 0, 10)).rejects.toThrow('Bad file descriptor')
+  await expect(native.scanFile!(-1, 0, 10)).rejects.toThrow('Bad file descriptor')
 })

@@ -38,7 +38,7 @@ export const standIn: Native = {
   unpinThread() {},
   releaseMemory() {},
   nameThread() {},
-  scanFile: () => Promise.reject(systemError('pread', 'ENOSYS')),
+  scanFile: null,
   isAbandoned: () => false,
   evictFile() {},
   directUnitOf: () => 4096,

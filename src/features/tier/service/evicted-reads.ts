@@ -170,8 +170,9 @@ export class EvictedReads {
       length: chunk.length,
       endOffset,
       position: chunk.position,
-      openLocal: () => reader.openLocal(located),
-      scan: ({ descriptor }) => reader.readVerified(located, () => scanFile(descriptor, chunk.position, chunk.length)),
+      // Only the add-on checks a chunk in its file. Without it, the chunk is copied as from any other store.
+      openLocal: () => (scanFile === null ? undefined : reader.openLocal(located)),
+      scan: ({ descriptor }) => reader.readVerified(located, () => scanFile!(descriptor, chunk.position, chunk.length)),
       download: () => reader.download(located),
     }
   }
