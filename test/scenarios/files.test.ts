@@ -67,16 +67,16 @@ describe('topics', () => {
   const ignoresCase = () => existsSync(join(broker.directory, 'META.PROPERTIES'))
 
   test('keep their records under names that mean something else to Windows', async () => {
-    const names = ['nul', 'con.events', 'COM1.', '...', 'n'.repeat(249)]
+    const names = ['nul', 'con.events', 'COM1.', '...', '.millrace-removed-1', 'n'.repeat(249)]
     for (const name of names) await createTopic(client, name, 1)
     for (const name of names) await produce(client, name, 0, batchOf([name]))
     await restart()
     for (const name of names) expect(await readAll(client, name, 0)).toEqual([name])
     for (const name of names) expect(await deleteTopic(client, name)).toBe(ErrorCode.None)
     await restart()
-    expect(readdirSync(broker.directory).filter((name) => /-0($|\.)/.test(name) && !name.includes('millrace'))).toEqual(
-      ['__cluster_metadata-0'],
-    )
+    expect(
+      readdirSync(broker.directory).filter((name) => /-0($|\.)/.test(name) && !name.startsWith('millrace')),
+    ).toEqual(['__cluster_metadata-0'])
   })
 
   test('whose names differ only in case are apart, or the second is refused', async () => {

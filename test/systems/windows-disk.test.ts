@@ -118,7 +118,7 @@ test('a small file is replaced as soon as its reader has closed it', async () =>
 
 test('a damaged note moves nothing out of its directory', async () => {
   fill()
-  fs.writeFileSync(`${home}/.millrace-renaming-1`, 'a-0\n../a-0\n')
-  await expect(start()).rejects.toThrow('.millrace-renaming-1: EINVAL')
+  fs.writeFileSync(`${home}/.millrace~renaming-1`, 'a-0\n../a-0\n')
+  await expect(start()).rejects.toThrow('.millrace~renaming-1: EINVAL')
   expect(contents()).toMatchObject(BEFORE)
 })

@@ -19,12 +19,15 @@ import { attempt, codeOf, diskError } from './real-file.ts'
 import { setTimeout } from './timers.ts'
 import { withFile } from './with-file.ts'
 
-/** Only a data directory has this file. It is the home of the two kinds of files below, which `list` hides. */
+/**
+ * Only a data directory has this file. It is the home of the two kinds of files below, which `list` hides. No topic's
+ * name has a tilde.
+ */
 const MARK_OF_HOME = 'meta.properties'
 /** A file has this name from its removal until its last descriptor is closed. */
-const REMOVED = '.millrace-removed-'
+const REMOVED = '.millrace~removed-'
 /** This note says what a rename that takes several steps is to achieve. */
-const RENAMING = '.millrace-renaming-'
+const RENAMING = '.millrace~renaming-'
 
 /** Windows says EPERM also for a missing right, so that error is only reported after the wait. */
 const IN_USE = ['EPERM', 'EBUSY', 'ENOTEMPTY']
