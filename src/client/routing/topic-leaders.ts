@@ -223,7 +223,10 @@ export class TopicLeaders {
   #messageOf(errorCode: number): string | null {
     if (errorCode === ErrorCode.UnknownTopicOrPartition) return `there is no topic ${this.topic}`
     if (errorCode === ErrorCode.TopicAuthorizationFailed) return `the user has no right to the topic ${this.topic}`
-    return errorCode === ErrorCode.InvalidTopicException ? `'${this.topic}' is not a valid topic name` : null
+    if (errorCode !== ErrorCode.InvalidTopicException) return null
+    // The response has no message. A broker refuses a name of this form only because of another topic.
+    if (!/^(?!\.\.?$)[\w.-]{1,249}$/.test(this.topic)) return `'${this.topic}' is not a valid topic name`
+    return `'${this.topic}' collides with a topic whose name differs only in '.' and '_', or in letter case`
   }
 }
 

@@ -44,7 +44,9 @@ function problemOf(replica: ReplicaDamage): string {
   if (problem !== null) {
     return `${name} on node ${node} ${loss}, and ${problem}. Consumers stop there${cause}. See "Limits" in docs/bad-disk.md`
   }
-  const putBack = replica.hasAbsentFiles ? 'If you have the files, put them back, and restart the node if this line stays. ' : ''
+  const putBack = replica.hasAbsentFiles
+    ? 'If you have the files, put them back, and restart the node if this line stays. '
+    : ''
   return (
     `${name} on node ${node} ${loss}, no other replica gives those records, and consumers stop there${cause}. ` +
     `${putBack}To go on without them: millrace topic accept-loss ${topic}:${partition}`
