@@ -9,3 +9,5 @@ export const otherRuntime = ['Bun', 'Deno'].find((name) => name.toLowerCase() in
 /** Bun and Deno lack functions of libuv that the add-on calls, and a call of one would end the process. */
 export const hasAddon = isLinux && otherRuntime === undefined
 export const platformName = otherRuntime ?? process.platform
+/** On Deno a file descriptor is valid only in the thread that has opened it. */
+export const threadsShareDescriptors = otherRuntime !== 'Deno'

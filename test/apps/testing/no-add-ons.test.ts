@@ -19,7 +19,7 @@ test('a broker has groups, queues, transactions, codecs and compaction where no 
   expect(await withoutAddons('broker-on-disk')).toEqual({ code: 0, stdout: SEEN['broker-on-disk'], stderr: '' })
 })
 
-test.each(['engine-in-memory', 'pino', 'cluster'] as const)('%s works there too', LONG, async (use) => {
+test.each(['engine-in-memory', 'pino', 'tier', 'cluster'] as const)('%s works there too', LONG, async (use) => {
   expect(await withoutAddons(use)).toEqual({ code: 0, stdout: SEEN[use], stderr: '' })
 })
 

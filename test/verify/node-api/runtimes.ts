@@ -16,6 +16,7 @@ const COMMAND = 'node_modules/millrace/dist/cli/millrace.js'
 const COMMAND_MS_MAX = 120_000
 const NO_CLUSTER =
   "rejected: Cluster.start: Deno cannot kill a node's thread. Run this with Node, or use Broker.start\n"
+const NO_TIER = 'rejected: millrace.tier.url: tiered storage does not work on Deno. Use Node\n'
 const NO_PERMISSIONS =
   "on Deno, millrace's engine, brokers and command need every permission. Run deno with --allow-all\n"
 
@@ -32,12 +33,13 @@ export async function runtimes(report: Report): Promise<void> {
   await installTarball(report.directory)
   for (const runtime of [
     { name: 'Bun', command: [join(programs, 'bun')], seen: SEEN },
-    { name: 'Deno', command: [...deno, '--allow-all'], seen: { ...SEEN, cluster: NO_CLUSTER } },
+    { name: 'Deno', command: [...deno, '--allow-all'], seen: { ...SEEN, cluster: NO_CLUSTER, tier: NO_TIER } },
   ]) {
     await checkUses(runtime, report)
     await checkCommand(runtime, report)
   }
   await checkWithoutPermissions(deno, report)
+  await checkClientCertificates([...deno, '--allow-all', COMMAND], report)
 }
 
 async function checkUses({ name, command, seen }: Runtime, { directory, check }: Report): Promise<void> {
@@ -94,4 +96,19 @@ async function checkWithoutPermissions(deno: readonly string[], { directory, che
   }
   const { code, stderr } = await run([...deno, COMMAND, '--version'], { cwd: directory })
   check(code === 1 && stderr === NO_PERMISSIONS, `Deno without permissions: the command says ${stderr}`)
+}
+
+async function checkClientCertificates(command: readonly string[], { directory, check }: Report): Promise<void> {
+  await run([process.execPath, COMMAND, 'tls', 'init', 'localhost'], { cwd: directory })
+  const settings = [
+    'listeners=SSL://127.0.0.1:0',
+    'ssl.client.auth=required',
+    'ssl.keystore.type=PEM',
+    'ssl.keystore.location=secure/node-1/node.pem',
+    'ssl.truststore.type=PEM',
+    'ssl.truststore.location=secure/ca.pem',
+  ]
+  const start = [...command, 'start', ...settings.flatMap((setting) => ['-o', setting])]
+  const { code, stderr } = await run(start, { cwd: directory })
+  check(code !== 0 && stderr.includes("cannot check a peer's certificate"), `Deno refuses mTLS: ${stderr}`)
 }

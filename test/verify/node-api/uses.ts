@@ -18,5 +18,6 @@ export const SEEN = {
   'engine-in-memory': ofGroups(['committed']),
   'engine-on-disk': ofGroups(['committed']),
   cluster: `${OF_BROKERS}after a kill: ${CODECS},committed\n`,
+  tier: 'after an eviction: a,b,c\n',
   pino: '{"level":30,"msg":"a line"}\n',
 }

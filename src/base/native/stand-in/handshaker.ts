@@ -7,6 +7,7 @@ import { connect, isIP, type Socket } from 'node:net'
 import type { SecureContext, TLSSocket } from 'node:tls'
 import { getSystemErrorMap } from 'node:util'
 import { errnoOf } from '../../lib/errno.ts'
+import { otherRuntime } from '../../lib/platform.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import { contextOptionsOf } from '../node-tls-options.ts'
 import type { Handshaker, OnHandshake, TlsOptions } from '../tls-contract.ts'
@@ -48,6 +49,11 @@ export class StandInHandshaker implements Handshaker {
   }
 
   configure(slot: number, options: TlsOptions): void {
+    // Deno gives no verdict on the certificate of a socket that it has not accepted itself.
+    if (otherRuntime === 'Deno' && options.peerCertificate !== 'none')
+      throw new Error(
+        "on Deno a broker cannot check a peer's certificate. Run it with Node, or set ssl.client.auth=none",
+      )
     const context = this.#tls.createSecureContext(contextOptionsOf(options))
     this.#slots.set(slot, { context, peerCertificate: options.peerCertificate })
   }

@@ -2,6 +2,7 @@
 
 import { isTrue } from '../../../base/config/config-value.ts'
 import type { Settings } from '../../../base/config/settings.ts'
+import { threadsShareDescriptors } from '../../../base/lib/platform.ts'
 import type { ControlFeature } from '../../../server/broker/control-feature.ts'
 import { RESTORE_CONFIGS, TIERED } from '../config/topic-tiering.ts'
 import { TIER_RULES } from '../controller/rules.ts'
@@ -31,7 +32,8 @@ function whyReserved(configs: ReadonlyMap<string, string | null>, settings: Sett
 
 /** Without `millrace.tier.url`, tiered topics go to a directory beside the first log directory, or to memory. */
 function withDefaultTier(settings: Settings, isInMemory: boolean): Settings {
-  if (settings.tier !== null || settings.given['remote.log.storage.system.enable'] === 'false') return settings
+  const isOff = settings.given['remote.log.storage.system.enable'] === 'false'
+  if (settings.tier !== null || isOff || !threadsShareDescriptors) return settings
   return {
     ...settings,
     tier: isInMemory

@@ -6,6 +6,7 @@
 // still refers to.
 
 import { threadProgram } from '../../../base/lib/package-folder.ts'
+import { threadsShareDescriptors } from '../../../base/lib/platform.ts'
 import type { Family } from '../../../base/observe/prometheus.ts'
 import type { DescribeLogDirsRequest } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
@@ -55,6 +56,8 @@ export class NodeTier implements FeatureService {
     const { env, settings, log, descriptorHolds: holds, onFatal, describeTravelling } = this.#host
     this.#image = image
     if (settings.tier === null) return this.#warnOfMissingStore(image)
+    // The shards could not read what the tier's thread has fetched, after their own copy is gone.
+    if (!threadsShareDescriptors) throw new Error('millrace.tier.url: tiered storage does not work on Deno. Use Node')
     this.#thread = new ServiceThread<TierThreadApi, TierHost>({
       name: 'the tier',
       program: threadProgram('features/tier/service/tier-worker'),

@@ -3,6 +3,7 @@
 // It prints what it has seen, or the message of a rejection. It never calls `process.exit`, so it ends only if `close`
 // has released everything.
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { Broker, Cluster, Engine } from 'millrace'
 import { connect } from 'millrace/client'
@@ -114,6 +115,19 @@ const USES = {
     console.log(`after a kill: ${await valuesIn(await log.topic('orders'))}`)
     await log.close()
     await cluster.close()
+  },
+
+  async tier() {
+    // Deno has no store by default, so it would keep the records.
+    const store = 'Deno' in globalThis ? { 'millrace.tier.url': 'file:///no-such-folder' } : {}
+    const engine = await Engine.open({ dir, settings: { 'remote.log.manager.task.interval.ms': POLL_MS, ...store } })
+    const config = { 'remote.storage.enable': true, 'segment.bytes': 1 << 20, 'local.retention.bytes': 1 }
+    const topic = await engine.topic('events', { config })
+    for (const value of ['a', 'b', 'c']) await topic.send({ value: value.padEnd(700_000) })
+    const has = (name) => existsSync(`${dir}/events-0/${name}`)
+    while (!has('millrace.tier') || has(`${'0'.repeat(20)}.log`)) await setTimeout(POLL_MS)
+    console.log(`after an eviction: ${await valuesIn(topic)}`)
+    await engine.close()
   },
 
   async pino() {
