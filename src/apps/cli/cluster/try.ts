@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { formatAddress } from '../../../base/config/listeners.ts'
+import { isWindows } from '../../../base/lib/platform.ts'
 import { realRandom } from '../../../base/lib/real-env.ts'
-import { shellWord } from '../../../base/lib/shell-word.ts'
+import { pathWord } from '../../../base/lib/shell-word.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
 import { collect, integerParser } from '../arguments.ts'
 import { folderOf, type NodePlan, ownSettings, securitySettings } from '../security/node-settings.ts'
@@ -142,10 +143,10 @@ function securedNodesOf(options: TryOptions, directory: string): NodePlan[] {
 }
 
 function adviceOf(directory: string): string[] {
-  const admin = `--command-config ${shellWord(join(directory, ADMIN_FILE))}`
+  const admin = `--command-config ${pathWord(join(directory, ADMIN_FILE))}`
   return [
     `as the admin: millrace status ${admin}`,
-    `as a new user: cp ${shellWord(join(directory, CLIENT_FILE))} alice.properties`,
+    `as a new user: ${isWindows ? 'copy' : 'cp'} ${pathWord(join(directory, CLIENT_FILE))} alice.properties`,
     `               millrace user add alice --save-to alice.properties ${admin}`,
     `               millrace acl add --principal User:alice --producer --topic orders ${admin}`,
     "               echo 'a kettle' | millrace produce orders --command-config alice.properties",

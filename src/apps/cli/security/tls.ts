@@ -6,7 +6,7 @@ import { domainToASCII } from 'node:url'
 import { type Command, InvalidArgumentError } from 'commander'
 import { isWildcard } from '../../../base/config/listeners.ts'
 import { realRandom } from '../../../base/lib/real-env.ts'
-import { shellWord } from '../../../base/lib/shell-word.ts'
+import { pathWord } from '../../../base/lib/shell-word.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
 import { integerParser } from '../arguments.ts'
 import { reportingErrors } from '../remote.ts'
@@ -116,7 +116,7 @@ function init(hosts: readonly string[][], { dir, days, port, ...paths }: InitOpt
     (names, i): NodePlan => ({ id: i + 1, names, ports, isController: i < controllers, configDir, logDir }),
   )
   const folder = TlsFolder.create(dir, nodes, days)
-  const settings = shellWord(join(configDir, SETTINGS_FILE))
+  const settings = pathWord(join(configDir, SETTINGS_FILE))
   const format = `millrace format --cluster-id=${randomUuid((count) => realRandom.bytes(count))} --config ${settings}`
   const lines = [
     `wrote ${dir}: whoever has its ca.key or ${ADMIN_FILE} may do everything`,
@@ -127,7 +127,7 @@ function init(hosts: readonly string[][], { dir, days, port, ...paths }: InitOpt
       `  millrace start ${settings}`,
     ]),
     'then here:',
-    `  millrace status --command-config ${shellWord(join(dir, ADMIN_FILE))}`,
+    `  millrace status --command-config ${pathWord(join(dir, ADMIN_FILE))}`,
   ]
   return { folder, lines }
 }
