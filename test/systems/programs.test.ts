@@ -1,8 +1,9 @@
 // The package on a likeness of macOS and of Windows.
+import { writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { afterAll, expect, test } from 'vitest'
-import { startBroker } from '../kit/broker-process.ts'
+import { millraceCommand, startBroker } from '../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { run } from '../kit/run.ts'
 
@@ -114,4 +115,21 @@ test('on macOS a directory stays locked when the temporary files are cleaned up'
   const env = { ...on('darwin').env, TMPDIR: temporaryDirectory('t', directory) }
   const command = [process.execPath, '--input-type=module', '-e', LOSES_ITS_SOCKET, `${directory}/cleaned-up`]
   expect((await run(command, { cwd, env })).stdout).toBe('DirectoryInUseError\n')
+})
+
+test.each(['C:\\kafka\\data', '.\\temp', 'C:\\temp\\', 'C:\\users', 'logs\\kafka', 'C:/one,D:\\two'])(
+  'on Windows, log.dirs=%s in a settings file is refused with advice',
+  async (path) => {
+    const file = `${temporaryDirectory('settings', directory)}/server.properties`
+    writeFileSync(file, `log.dirs=${path}\nnum.partitions=3\n`)
+    const { code, stderr } = await run(millraceCommand(['start', file]), on('win32'))
+    expect(code).not.toBe(0)
+    expect(stderr).toContain(`${file}:1: a single backslash begins an escape: write a path as C:/data or C:\\\\data`)
+  },
+)
+
+test('on Windows, the commands that `tls init` prints have the quotes of cmd', async () => {
+  const dir = `${directory}/with a blank`
+  const { stdout } = await run(millraceCommand(['tls', 'init', 'localhost', '--dir', dir]), on('win32'))
+  expect(stdout).toContain(`--command-config "${dir}/admin.properties"`)
 })

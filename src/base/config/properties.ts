@@ -30,6 +30,19 @@ export function parseProperties(text: string): Property[] {
   })
 }
 
+/**
+ * Throws at a path of Windows with single backslashes, which the format would drop or take for escapes. Such a path
+ * begins with a drive or a dot, or has a backslash before a letter that no escape has.
+ */
+export function requireEscapedPaths(text: string): void {
+  for (const { content, line } of logicalLines(text)) {
+    const value = splitPair(content).value.replaceAll('\\\\', '/')
+    if (/(^|[\s,=:])([A-Za-z]:|\.\.?)\\|\\(?![tnrfu])\w/.test(value)) {
+      throw new PropertiesError(line, 'a single backslash begins an escape: write a path as C:/data or C:\\\\data')
+    }
+  }
+}
+
 interface LogicalLine {
   readonly content: string
   readonly line: number

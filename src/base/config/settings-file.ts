@@ -1,6 +1,7 @@
 // Reads a settings file: Java's .properties format, of bounded size, in the encodings that such files are saved in.
 import { closeSync, openSync, readSync } from 'node:fs'
-import { PropertiesError, parseProperties } from './properties.ts'
+import { isWindows } from '../lib/platform.ts'
+import { PropertiesError, parseProperties, requireEscapedPaths } from './properties.ts'
 import { decodeSettings } from './settings-text.ts'
 import type { Given } from './values.ts'
 
@@ -13,6 +14,7 @@ export function readSettingsFile(file: string, problems: string[], warnings: str
     for (const line of latinLines) {
       warnings.push(`${file}:${line} is not UTF-8: it is read as ISO-8859-1, as Apache Kafka reads it`)
     }
+    if (isWindows) requireEscapedPaths(text)
     const properties = parseProperties(text)
     if (properties.length === 0) warnings.push(`${file} has no settings: all have their defaults`)
     return properties.map(({ key, value, line }) => ({ key, text: value, source: `${file}:${line}` }))

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { PropertiesError, parseProperties } from '../../../src/base/config/properties.ts'
+import { PropertiesError, parseProperties, requireEscapedPaths } from '../../../src/base/config/properties.ts'
 
 function pairs(text: string): string[][] {
   return parseProperties(text).map(({ key, value }) => [key, value])
@@ -64,3 +64,10 @@ test('an unfinished code unit is rejected with its line', () => {
   expect(refused).toThrow(PropertiesError)
   expect(refused).toThrow(expect.objectContaining({ line: 2 }))
 })
+
+test.each(['C:/data', 'C:\\\\data\\\\', 'C\\:\\\\data', '\\\\\\\\host\\\\share', 'a \\\n  b', 'one\\ntwo\\u00e4'])(
+  'the value %j is no path with single backslashes',
+  (value) => {
+    expect(() => requireEscapedPaths(`# C:\\data\nkey=${value}\n`)).not.toThrow()
+  },
+)
