@@ -124,7 +124,11 @@ export class World {
     const image = model.play.committed
     const isGone = (id: number) =>
       avoidanceOf(image, id) === 'leaving' || (!model.brokers.get(id)!.isUp && avoidanceOf(image, id) === null)
-    const isFull = model.diskShares().some((share, i) => share > 0.8 && model.brokers.get(i + 1)!.isUp)
+    // A disk that others have filled, and that has no replica, leaves the balancer nothing to do.
+    const replicaCounts = model.replicaCounts()
+    const isFull = model
+      .diskShares()
+      .some((share, i) => share > 0.8 && replicaCounts[i]! > 0 && model.brokers.get(i + 1)!.isUp)
     const isUnfinished =
       isFull || model.partitions.some(({ state }) => state.replicas.some(isGone) || state.addingReplicas.length > 0)
     if (model.report.obstacles.length === 0 && (isUnfinished || MOVE_NOTE.keys(image).length > 0))
