@@ -1,5 +1,6 @@
 // The tests of `npm test` that cannot run on another system than Linux, each with its reason. No test skips itself for
 // its system: vitest.config.ts applies this list, and the run prints it. On Linux nothing is left out.
+import type { TestProject } from 'vitest/node'
 
 type System = 'linux' | 'macos' | 'windows' | 'wine'
 
@@ -8,6 +9,8 @@ export interface Omission {
   readonly file: string
   /** A part of the name of a test or of its suite. Without it, the file is not even loaded. */
   readonly title?: string
+  /** The one row of a `test.each` that is meant. */
+  readonly row?: string
   readonly reason: string
   readonly systems: readonly System[]
 }
@@ -22,6 +25,7 @@ const MODES = { systems: WINDOWS, reason: 'files on Windows have no modes' }
 const LINKS = { systems: WINDOWS, reason: 'Windows lets only administrators make links' }
 const DEVICES = { systems: WINDOWS, reason: 'Windows has no /dev/zero' }
 const wine = (reason: string) => ({ systems: ['wine'], reason: `Wine 8 ${reason}` }) as const
+const SHARED_PIPE = wine('lets two servers listen on one named pipe, which is the lock on Windows')
 
 export const OMISSIONS: readonly Omission[] = [
   { file: 'base/native/batch.test.ts', ...ADD_ON },
@@ -35,6 +39,7 @@ export const OMISSIONS: readonly Omission[] = [
   { file: 'base/native/reactor.test.ts', title: 'a connection that is handed to another reactor', ...ADD_ON },
   { file: 'base/lib/directory-lock.test.ts', title: "is not granted while Kafka's lock file is locked", ...ADD_ON },
   { file: 'server/broker/broker-metrics.test.ts', title: 'the standard process metrics', ...PROC },
+  { file: 'docs/generated.test.ts', title: 'is current', row: 'docs/metrics.md', ...PROC },
 
   { file: 'base/native/acceptor.test.ts', title: 'reports which listener a connection came in on', ...LOOPBACK },
   { file: 'base/native/acceptor.test.ts', title: 'binds an ephemeral port, or the requested one', ...LOOPBACK },
@@ -50,6 +55,9 @@ export const OMISSIONS: readonly Omission[] = [
     title: 'small responses to a slow reader arrive in order',
     ...wine('fails a write of more than 1,024 buffers with EMSGSIZE'),
   },
+  { file: 'base/lib/directory-lock.test.ts', title: 'has one holder until it is released', ...SHARED_PIPE },
+  { file: 'base/lib/directory-lock.test.ts', title: 'a new one belongs to one of two', ...SHARED_PIPE },
+  { file: 'features/tier/stores.test.ts', title: 'keeps the contract of stores', row: 'directory', ...SHARED_PIPE },
   { file: 'features/tier/chunk-cache.test.ts', ...wine('keeps the name of a removed file while it is open') },
 ]
 
@@ -63,10 +71,15 @@ export function isFileLeftOut(path: string): boolean {
   return LEFT_OUT_HERE.some(({ file, title }) => file === path && title === undefined)
 }
 
-/** vitest calls this once, at the end of a run. */
-export function teardown(): void {
-  console.log(`Left out on ${thisSystem()}, by test/tiers/left-out.ts:`)
-  for (const { file, title = 'all', reason } of LEFT_OUT_HERE) console.log(`  ${file} > ${title} (${reason})`)
+/** vitest calls this for each project, and calls the result at the end of the run. */
+export function setup(project: TestProject): () => void {
+  return () => {
+    if (!project.isRootProject()) return
+    console.log(`Left out on ${thisSystem()}, by test/tiers/left-out.ts:`)
+    for (const { file, title = 'all', row, reason } of LEFT_OUT_HERE) {
+      console.log(`  ${file} > ${row === undefined ? title : `${row} ${title}`} (${reason})`)
+    }
+  }
 }
 
 function thisSystem(): System {

@@ -5,7 +5,8 @@ import { LEFT_OUT_HERE } from './left-out.ts'
 
 beforeEach(({ task, skip }) => {
   const omission = LEFT_OUT_HERE.find(
-    ({ file, title }) => file === nameOf(task.file.filepath) && task.fullTestName.includes(title ?? ''),
+    ({ file, title = '', row = '' }) =>
+      file === nameOf(task.file.filepath) && task.fullTestName.includes(title) && task.name.startsWith(row),
   )
   if (omission !== undefined) skip(omission.reason)
 })

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { withSlashes } from '../../kit/directories.ts'
 import { millrace } from './millrace.ts'
 
 type Package = typeof import('../../../src/index.ts')
@@ -27,7 +28,7 @@ async function bundle(line: string, bootstrap: string) {
 
 test('a bundle has the state, the settings and the end of the log, and no secret', async () => {
   const settings = join(folder, 'server.properties')
-  writeFileSync(settings, `log.dirs=${folder}\nnum.partitions=3\nssl.keystore.password=hidden\n`)
+  writeFileSync(settings, `log.dirs=${withSlashes(folder)}\nnum.partitions=3\nssl.keystore.password=hidden\n`)
   const log = join(folder, 'log')
   writeFileSync(log, 'the last words\n')
   await millrace('topic create orders', broker.bootstrap)

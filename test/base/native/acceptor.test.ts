@@ -1,8 +1,8 @@
 // Listening sockets, on the add-on and on the stand-in.
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
-import { constants } from 'node:os'
 import { afterEach, describe, expect, test } from 'vitest'
+import { errnoOf } from '../../../src/base/lib/errno.ts'
 import { loadNative } from '../../../src/base/native/load.ts'
 import { freePort } from '../../kit/ports.ts'
 import { SmallShard } from './small-shard.ts'
@@ -66,7 +66,7 @@ describe.each([
     const { port } = taken.address() as { port: number }
     const { acceptor } = open()
     await expect(async () => acceptor.listen(0, '127.0.0.1', port, 16)).rejects.toThrow(
-      expect.objectContaining({ code: 'EADDRINUSE', errno: constants.errno.EADDRINUSE }),
+      expect.objectContaining({ code: 'EADDRINUSE', errno: errnoOf('EADDRINUSE') }),
     )
   })
 

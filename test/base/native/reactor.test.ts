@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { closeSync, ftruncateSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
-import { constants, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { errnoOf } from '../../../src/base/lib/errno.ts'
@@ -478,7 +478,7 @@ describe.each([
       expect(shard.happenings).toEqual([
         ['sent', connection, 1],
         ['sent', connection, 2],
-        ['closed', connection, CLOSED_BY_ERROR, constants.errno.EIO],
+        ['closed', connection, CLOSED_BY_ERROR, errnoOf('EIO')],
       ])
       await client.closed
       expect(client.receivedBytes).toBeLessThanOrEqual(6000)
@@ -674,14 +674,12 @@ describe.each([
       const { closed } = dial(shard.port)
       await shard.until(() => rejected.length === 1)
       await closed
-      expect(rejected[0]).toMatchObject({ code: 'ENOBUFS', errno: constants.errno.ENOBUFS })
+      expect(rejected[0]).toMatchObject({ code: 'ENOBUFS', errno: errnoOf('ENOBUFS') })
     })
 
     test('a file descriptor that is no socket is rejected', () => {
       const shard = open()
-      expect(() => shard.reactor.add(-1)).toThrow(
-        expect.objectContaining({ code: 'EBADF', errno: constants.errno.EBADF }),
-      )
+      expect(() => shard.reactor.add(-1)).toThrow(expect.objectContaining({ code: 'EBADF', errno: errnoOf('EBADF') }))
     })
 
     test('closing the reactor closes the sockets and gives up every hold', async () => {
