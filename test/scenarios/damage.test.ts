@@ -256,6 +256,21 @@ test("millrace's consumer has the broker check a batch that arrives corrupt", as
   expect(await command('status')).toContain('orders-0 on node 1 lacks offset 240')
 })
 
+test('so does a read without a group, after the records before it', async () => {
+  await fill()
+  const { path, position } = storedBatchAt(directory(), 240)
+  flipBit(path, position + FIELD.record)
+  await start()
+  const log = await connect({ bootstrap: `127.0.0.1:${broker.port}`, onNotice: () => undefined })
+  const offsets: number[] = []
+  const read = async () => {
+    for await (const batch of (await log.topic('orders')).read(0, { from: 238 })) offsets.push(batch.firstOffset)
+  }
+  await expect(read().finally(() => log.close())).rejects.toMatchObject({ name: 'LogReadError' })
+  expect(offsets).toEqual([238, 239])
+  expect(await command('status')).toContain('orders-0 on node 1 lacks offset 240')
+})
+
 test.each([
   ['raised', 1],
   ['lowered', 16],

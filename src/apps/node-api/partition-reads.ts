@@ -1,11 +1,12 @@
 // Reads one partition without a group, from the engine's shards or from its leader.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { batchLeaderEpoch } from '../../base/wire/record-batch.ts'
+import { batchLeaderEpoch, isBatchIntact } from '../../base/wire/record-batch.ts'
 import { listOf } from '../../base/wire/rows.ts'
 import { crc32c } from '../../client/checksum.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { ISOLATION_LEVELS, type IsolationLevel } from '../../client/consumer/positions.ts'
+import type { AbortedTransaction } from '../../client/fetched-batches.ts'
 import { OffsetOutOfRangeError, readError, TopicNotFoundError } from '../../client/log/errors.ts'
 import { batchesOf, type LogBatch } from '../../client/log/log-batch.ts'
 import { offsetsAt } from '../../client/offset-requests.ts'
@@ -17,6 +18,8 @@ import { isDamagedAt, plausiblePartOf } from '../../client/suspect-batches.ts'
 import { fetchWithinQuota } from '../../client/within-quota.ts'
 
 const WAIT_MS = 500
+/** A leader says CORRUPT_MESSAGE only of records that no replica gives it. */
+const FINAL_ERRORS: readonly number[] = [ErrorCode.OffsetOutOfRange, ErrorCode.CorruptMessage]
 
 export interface PartitionReads {
   /** `timestamp` is a time, EARLIEST or LATEST. Resolves to -1 if no record is that late. */
@@ -64,21 +67,24 @@ export class LeaderReads implements PartitionReads {
     const attempt = async (leader: Client, currentLeaderEpoch: number) => {
       Object.assign(request.topics.at(0).partitions.at(0), { currentLeaderEpoch, lastFetchedEpoch: this.#lastEpoch })
       const { bytes, data } = await fetchWithinQuota(leader, request)
-      if (data.errorCode === ErrorCode.OffsetOutOfRange) throw readError(data.errorCode, this.#name, offset)
+      if (FINAL_ERRORS.includes(data.errorCode)) throw readError(data.errorCode, this.#name, offset)
       throwIfError(data.errorCode)
       const { endOffset } = data.divergingEpoch
       if (endOffset >= 0) throw new OffsetOutOfRangeError(`${this.#name} was truncated to offset ${endOffset}`)
       const records = bytes.subarray(data.recordsOffset, data.recordsOffset + Math.max(0, data.recordsLength))
       const { length, suspectOffset } = plausiblePartOf(records, offset, this.#checkedOffset === offset)
-      const partition = { topic: this.#leaders.topic, partition: this.#partition }
-      if (suspectOffset !== null && !(await isDamagedAt(leader, partition, suspectOffset)))
-        this.#checkedOffset = suspectOffset
-      let wholeBytes = 0
-      for (const { batch, view } of batchesIn(records.subarray(0, length))) {
-        wholeBytes += batch.length
-        this.#lastEpoch = batchLeaderEpoch(view, 0)
+      if (suspectOffset !== null) await this.#askToCheck(leader, suspectOffset)
+      const aborted = listOf(data.abortedTransactions)
+      try {
+        return this.#take(records.subarray(0, length), offset, aborted)
+      } catch (error) {
+        const intactBytes = intactBytesOf(records.subarray(0, length))
+        if (intactBytes > 0) return this.#take(records.subarray(0, intactBytes), offset, aborted)
+        // The first batch is corrupt. The leader gets a chance to repair it before the read fails.
+        if (this.#checkedOffset === offset) throw error
+        await this.#askToCheck(leader, offset)
+        return { batches: [], nextOffset: offset }
       }
-      return batchesOf(records.subarray(0, wholeBytes), offset, crc32c, this.#name, listOf(data.abortedTransactions))
     }
     return this.#atLeader(this.#lane, attempt, signal).catch((error) =>
       signal?.aborted ? { batches: [], nextOffset: offset } : Promise.reject(error),
@@ -87,6 +93,24 @@ export class LeaderReads implements PartitionReads {
 
   close(): void {
     this.#leaders.router.drop(this.#lane, 'the read has ended')
+  }
+
+  /** Takes the whole batches, or none if one is corrupt. */
+  #take(records: Uint8Array, offset: number, aborted: readonly AbortedTransaction[]) {
+    let wholeBytes = 0
+    let lastEpoch = this.#lastEpoch
+    for (const { batch, view } of batchesIn(records)) {
+      wholeBytes += batch.length
+      lastEpoch = batchLeaderEpoch(view, 0)
+    }
+    const taken = batchesOf(records.subarray(0, wholeBytes), offset, crc32c, this.#name, aborted)
+    this.#lastEpoch = lastEpoch
+    return taken
+  }
+
+  async #askToCheck(leader: Client, offset: number): Promise<void> {
+    const partition = { topic: this.#leaders.topic, partition: this.#partition }
+    if (!(await isDamagedAt(leader, partition, offset))) this.#checkedOffset = offset
   }
 
   #atLeader<Result>(
@@ -106,4 +130,14 @@ export class LeaderReads implements PartitionReads {
       return leaders.atLeader(leaderId, (leader) => send(leader, leaderEpoch), lane)
     })
   }
+}
+
+/** Returns the length of the batches before the first corrupt one. */
+function intactBytesOf(records: Uint8Array): number {
+  let length = 0
+  for (const { batch } of batchesIn(records)) {
+    if (!isBatchIntact(batch, crc32c)) break
+    length += batch.length
+  }
+  return length
 }
