@@ -48,6 +48,7 @@ import { SnapshotThread } from './control/snapshot-thread.ts'
 import { BrokerRun } from './directories/broker-run.ts'
 import type { DataDirectories, DataDirectory } from './directories/data-directories.ts'
 import { openDirectories } from './directories/open-directories.ts'
+import { requireOwnPaths } from './directories/shared-paths.ts'
 import { Strays } from './directories/strays.ts'
 import type { EngineBroker } from './engine-broker.ts'
 import type { newTopics } from './given-topics.ts'
@@ -275,6 +276,7 @@ export class LocalBroker implements EngineBroker {
     // A partition counts as a stray only once this node has all committed metadata.
     await this.#unlessFailed(this.#membership.join(plane, directories))
     const { image, deletedTopics } = plane
+    if (directories.ignoresCase) requireOwnPaths(image.topics, this.#settings['node.id'])
     await this.#security.certificates.follow(image)
     const whyNeeded = this.#services.whyNeeded.bind(this.#services, image)
     const strays = new Strays({
