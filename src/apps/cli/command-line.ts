@@ -3,7 +3,7 @@ import { fstatSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { setFlagsFromString } from 'node:v8'
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { installedPackage, threadProgram } from '../../base/lib/package-folder.ts'
 import { hasAddon } from '../../base/lib/platform.ts'
 import { collect, withoutTypedSecrets } from './arguments.ts'
@@ -26,6 +26,7 @@ command
   .description('Run a broker in the foreground until SIGINT, SIGTERM or SIGHUP.')
   .argument('[server.properties]', "settings, with Kafka's names (default: node 1 on PLAINTEXT://127.0.0.1:9092)")
   .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect)
+  .addOption(new Option('--until-stdin-ends').hideHelp())
   .action(runStart)
 
 const progress = process.stderr.isTTY ? new ProgressLine(process.stderr) : undefined
@@ -97,7 +98,13 @@ async function ask(prompt: string): Promise<string> {
   )
 }
 
-async function runStart(file: string | undefined, { override = [] }: { override?: string[] }): Promise<void> {
+interface StartOptions {
+  readonly override?: string[]
+  /** `cluster try` stops its nodes in this way. */
+  readonly untilStdinEnds?: boolean
+}
+
+async function runStart(file: string | undefined, { override = [], untilStdinEnds }: StartOptions): Promise<void> {
   // To save memory, V8 runs full collections on threads that make little garbage. Records wait for each of them. The
   // flag counts for threads that start after it is set.
   setFlagsFromString('--no-memory-reducer')
@@ -124,6 +131,7 @@ async function runStart(file: string | undefined, { override = [] }: { override?
       onSignal: (listener) => {
         process.on('SIGINT', listener)
         process.on('SIGTERM', listener)
+        if (untilStdinEnds) process.stdin.resume().once('end', () => listener('SIGTERM'))
         // Without a listener SIGHUP would kill the process.
         process.on('SIGHUP', isHangupIgnored() ? () => undefined : listener)
       },

@@ -1,7 +1,9 @@
 // The nodes of `cluster try`, and the lines on stdin that stop, kill and start them.
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createInterface, type Interface } from 'node:readline'
 import { isatty } from 'node:tty'
+import { isLinux, isWindows } from '../../../base/lib/platform.ts'
 import type { Terminal } from '../terminal.ts'
 import { TriedNode } from './tried-node.ts'
 
@@ -94,9 +96,14 @@ export class TriedCluster {
   }
 }
 
-/** A terminal suspends a background job that reads from it. */
+/** A terminal suspends a background job that reads from it. Windows has no such jobs, and macOS no /proc. */
 function isInBackground(): boolean {
-  if (!isatty(0)) return false
+  if (!isatty(0) || isWindows) return false
+  if (!isLinux) {
+    const { stdout } = spawnSync('ps', ['-o', 'pgid=', '-o', 'tpgid=', '-p', `${process.pid}`], { encoding: 'utf8' })
+    const [group, foregroundGroup] = stdout?.match(/\d+/g) ?? []
+    return group !== foregroundGroup
+  }
   const [, , group, , , foregroundGroup] = readFileSync('/proc/self/stat', 'latin1')
     .replace(/^.*\) /s, '')
     .split(' ')

@@ -5,12 +5,6 @@ import { createInterface } from 'node:readline'
 
 const STOP_MS_MAX = 10_000
 
-/** This preload sends the node SIGTERM when its stdin closes, which also happens if the parent is killed. */
-const ENDS_WITH_PARENT = `data:text/javascript,${encodeURIComponent(
-  `import { isMainThread } from 'node:worker_threads'
-  if (isMainThread) process.stdin.resume().once('end', () => process.kill(process.pid, 'SIGTERM'))`,
-)}`
-
 export class TriedNode {
   /** Resolves when clients can connect. */
   readonly ready: Promise<unknown>
@@ -21,7 +15,8 @@ export class TriedNode {
   /** `program` is the path of the command's script. `onLine` gets each line of the node's stderr. */
   constructor(program: string, settings: readonly string[], onLine: (line: string) => void) {
     const overrides = settings.flatMap((setting) => ['-o', setting])
-    const child = spawn(process.execPath, ['--import', ENDS_WITH_PARENT, program, 'start', ...overrides], {
+    // The node's stdin also closes if this process is killed. And unlike a signal, that stops it cleanly on Windows.
+    const child = spawn(process.execPath, [program, 'start', '--until-stdin-ends', ...overrides], {
       stdio: ['pipe', 'pipe', 'pipe'],
       // The node gets a separate process group, so that a terminal sends Ctrl-C only to the command.
       detached: true,
