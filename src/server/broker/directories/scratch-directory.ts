@@ -9,7 +9,7 @@ import { diskReserveBytes } from '../../../base/config/limits.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import { requireMemoryFiles } from '../../../base/lib/memory-files.ts'
 import { mkdtemp, rm } from '../../../base/lib/node-files.ts'
-import { isLinux } from '../../../base/lib/platform.ts'
+import { isLinux, isWindows } from '../../../base/lib/platform.ts'
 
 /** Files in this tmpfs have file descriptors that sendfile accepts, and an fsync of them costs nothing. */
 const MEMORY_DIRECTORY = '/dev/shm'
@@ -57,13 +57,26 @@ export class ScratchDirectory {
 /** Threads of brokers that were not closed may still write, so the removal is retried while a directory exists. */
 function removeAll(): void {
   for (const path of paths) {
-    for (let attempt = 0; attempt < REMOVALS_MAX && existsSync(path); attempt++) {
-      try {
-        rmSync(path, { recursive: true, force: true })
-      } catch {
-        // The next start removes files that are left after the last attempt.
-      }
+    for (let attempt = 0; attempt < (isWindows ? 1 : REMOVALS_MAX) && existsSync(path); attempt++) {
+      removeWhatCanGo(path)
     }
+  }
+}
+
+/** Windows may refuse to remove an open file or its folder. The next start removes what is left. */
+function removeWhatCanGo(path: string): void {
+  try {
+    rmSync(path, { recursive: true, force: true })
+  } catch {
+    for (const name of namesIn(path)) removeWhatCanGo(join(path, name))
+  }
+}
+
+function namesIn(path: string): string[] {
+  try {
+    return readdirSync(path)
+  } catch {
+    return []
   }
 }
 
