@@ -14,7 +14,7 @@ const linux = { ...fs }
 const isWindows = process.platform === 'win32'
 
 const { O_RDWR, O_WRONLY, O_APPEND, O_DIRECT } = fs.constants
-const MACOS_O_EXLOCK = 0x20
+const O_EXLOCK = isWindows ? 0x1000_0000 : 0x20
 const MACOS_PATH_BYTES_MAX = 1023
 // biome-ignore lint/suspicious/noControlCharactersInRegex: Windows forbids them in names.
 const BAD_WINDOWS_NAME = /[<>:"|?*\x00-\x1f]|[^/]{256}/
@@ -86,12 +86,12 @@ function settleNamesIn(folder) {
 
 function open(path, flags, mode) {
   if (typeof flags !== 'number') return linux.openSync(path, flags, mode)
-  const locks = !isWindows && (flags & MACOS_O_EXLOCK) !== 0
-  const descriptor = linux.openSync(path, flags & ~O_DIRECT & ~MACOS_O_EXLOCK, mode)
+  const locks = (flags & O_EXLOCK) !== 0
+  const descriptor = linux.openSync(path, flags & ~O_DIRECT & ~O_EXLOCK, mode)
   // The lock belongs to the open file, so it outlasts the program that takes it.
   if (!locks || spawnSync('flock', ['--nonblock', '0'], { stdio: [descriptor] }).status === 0) return descriptor
   linux.closeSync(descriptor)
-  return refuse('EAGAIN', 'open', path)
+  return refuse(isWindows ? 'EBUSY' : 'EAGAIN', 'open', path)
 }
 
 function rename(from, given) {

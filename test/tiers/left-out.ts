@@ -25,7 +25,6 @@ const MODES = { systems: WINDOWS, reason: 'files on Windows have no modes' }
 const LINKS = { systems: WINDOWS, reason: 'Windows lets only administrators make links' }
 const DEVICES = { systems: WINDOWS, reason: 'Windows has no /dev/zero' }
 const wine = (reason: string) => ({ systems: ['wine'], reason: `Wine 8 ${reason}` }) as const
-const SHARED_PIPE = wine('lets two servers listen on one named pipe, which is the lock on Windows')
 
 export const OMISSIONS: readonly Omission[] = [
   { file: 'base/native/batch.test.ts', ...ADD_ON },
@@ -55,10 +54,6 @@ export const OMISSIONS: readonly Omission[] = [
     title: 'small responses to a slow reader arrive in order',
     ...wine('fails a write of more than 1,024 buffers with EMSGSIZE'),
   },
-  { file: 'base/lib/directory-lock.test.ts', title: 'has one holder until it is released', ...SHARED_PIPE },
-  { file: 'base/lib/directory-lock.test.ts', title: 'a new one belongs to one of two', ...SHARED_PIPE },
-  { file: 'features/tier/stores.test.ts', title: 'keeps the contract of stores', row: 'directory', ...SHARED_PIPE },
-  { file: 'features/tier/chunk-cache.test.ts', ...wine('keeps the name of a removed file while it is open') },
 ]
 
 export const LEFT_OUT_HERE = leftOutOn(thisSystem())

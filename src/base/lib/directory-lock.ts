@@ -1,14 +1,14 @@
 // Locks a data directory against other brokers and engines, also those in other containers, and against Apache Kafka.
 //
 // There are two locks. One is Kafka's, on the file `.lock`, which every process that mounts the directory sees. It
-// needs a file system with locks, and the add-on or macOS. The other is a listening socket, named for the directory's
+// needs a file system with locks, and on Linux the add-on. The other is a listening socket, named for the directory's
 // device and inode. It always works, but only within one network namespace. Both are released when the process ends,
 // however it ends.
 import { closeSync, constants, openSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { DiskError } from './env.ts'
 import { listenLocally, localSocketPath } from './local-sockets.ts'
-import { isMacos } from './platform.ts'
+import { isMacos, isWindows } from './platform.ts'
 import { settleNames } from './real-env.ts'
 
 export class DirectoryInUseError extends Error {
@@ -23,8 +23,11 @@ const HELD_BY_ANOTHER = ['EAGAIN', 'EACCES']
 const NOT_POSSIBLE = ['ENOSYS', 'EINVAL', 'ENOLCK', 'ENOTSUP']
 /** Errors from a directory that this process cannot write to. */
 const NOT_WRITABLE = ['EROFS', 'EACCES']
-/** With this flag of its open(2), macOS takes the lock of flock(2). Node has no name for it. */
-const O_EXLOCK = 0x20
+/**
+ * With this flag, macOS takes the lock of flock(2) as it opens a file, and Windows shares the file with nobody. Node has
+ * no name for it. The values are from Apple's fcntl.h and libuv's win.h.
+ */
+const O_EXLOCK = isMacos ? 0x20 : 0x1000_0000
 
 /**
  * Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. A `purpose` names
@@ -38,7 +41,7 @@ export async function lockDirectory(path: string, lockFile: LockFile, purpose = 
     server.close()
   }
   try {
-    descriptor = isMacos ? lockPathOnMacos(path, purpose) : lockPath(path, lockFile, purpose)
+    descriptor = isMacos || isWindows ? openExclusively(path, purpose) : lockPath(path, lockFile, purpose)
     if (purpose === '') await settleNames(path)
     return unlock
   } catch (error) {
@@ -79,14 +82,14 @@ function lockPath(path: string, lockFile: LockFile, purpose: string): number | n
   }
 }
 
-/** There the socket is a file that outlives a killed process, and two that replace it at once would both hold it. */
-function lockPathOnMacos(path: string, purpose: string): number | null {
+/** On macOS the socket is a file that outlives a killed process, and two that replace it at once would both hold it. */
+function openExclusively(path: string, purpose: string): number | null {
   const file = `${path}/${purpose}.lock`
   try {
-    return openSync(file, constants.O_WRONLY | constants.O_CREAT | constants.O_NONBLOCK | O_EXLOCK)
+    return openSync(file, constants.O_RDONLY | constants.O_CREAT | (constants.O_NONBLOCK ?? 0) | O_EXLOCK)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    if (code === 'EAGAIN') throw inUse(path)
+    if (code === 'EAGAIN' || code === 'EBUSY') throw inUse(path)
     if (NOT_POSSIBLE.includes(code!) || NOT_WRITABLE.includes(code!)) return null
     throw new DiskError('lock', file, code!, error)
   }
