@@ -1,10 +1,13 @@
 // The package on a likeness of macOS and of Windows.
-import { writeFileSync } from 'node:fs'
+import { spawn } from 'node:child_process'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { shellWord } from '../../src/base/lib/shell-word.ts'
 import { millraceCommand, startBroker } from '../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { freePort } from '../kit/ports.ts'
 import { run } from '../kit/run.ts'
 
 const directory = temporaryDirectory('other-systems')
@@ -132,4 +135,51 @@ test('on Windows, the commands that `tls init` prints have the quotes of cmd', a
   const dir = `${directory}/with a blank`
   const { stdout } = await run(millraceCommand(['tls', 'init', 'localhost', '--dir', dir]), on('win32'))
   expect(stdout).toContain(`--command-config "${dir}/admin.properties"`)
+})
+
+const TWO_CASES = `
+import { Engine } from 'millrace'
+const engine = await Engine.open({ dir: process.argv[1] })
+for (const name of ['Orders', 'orders']) await (await engine.topic(name)).send({ value: name })
+process.kill(process.pid, 'SIGKILL')
+`
+
+test('a directory from Linux whose topics differ only in case does not open where case is ignored', async () => {
+  const command = [process.execPath, '--input-type=module', '-e', TWO_CASES, `${directory}/two-cases`]
+  expect((await run(command, { cwd })).stderr).toBe('')
+  expect((await run(command, on('darwin'))).stderr).toContain('the topics Orders and orders would share their files')
+})
+
+const NEVER_CLOSES = `
+import { Broker } from 'millrace'
+import { connect } from 'millrace/client'
+const { bootstrap } = await Broker.start({ memory: true })
+await (await (await connect({ bootstrap })).topic('orders')).send({ value: 'a kettle' })
+process.exit(0)
+`
+
+test('on Windows, a test that does not close its broker leaves no data', async () => {
+  const env = { ...on('win32').env, TEMP: temporaryDirectory('t', directory) }
+  const temporary = { ...env, TMPDIR: env.TEMP }
+  expect((await run([process.execPath, '--input-type=module', '-e', NEVER_CLOSES], { cwd, env: temporary })).code).toBe(
+    0,
+  )
+  const entries = readdirSync(env.TEMP, { recursive: true, withFileTypes: true })
+  expect(entries.filter((entry) => entry.isFile()).map(({ name }) => name)).toEqual([])
+})
+
+test.each(['darwin', 'win32'])('on %s `cluster try` runs in a terminal, and stops a node cleanly', async (system) => {
+  const data = `${directory}/tried-${system}`
+  const ports = ['--nodes', '1', '--port', `${await freePort()}`]
+  const command = millraceCommand(['cluster', 'try', '--data', data, ...ports]).map(shellWord)
+  const terminal = spawn('script', ['--quiet', '--command', command.join(' '), '/dev/null'], {
+    env: { ...process.env, ...on(system).env },
+  })
+  onTestFinished(() => void terminal.kill())
+  let output = ''
+  terminal.stdout.on('data', (bytes) => (output += bytes))
+  await expect.poll(() => output).toContain('type stop N')
+  terminal.stdin.write('stop 1\n')
+  await expect.poll(() => output).toContain('node 1 has exited')
+  expect(readdirSync(data, { recursive: true })).toContainEqual(expect.stringMatching(/\.kafka_cleanshutdown$/))
 })
