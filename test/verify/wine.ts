@@ -45,12 +45,19 @@ await verify('wine', { only: { type: 'string' } }, async ({ only }, report) => {
       package: usePackage,
       scenarios: (part) => runTests(clone, `npx vitest run ${SCENARIOS.join(' ')}`, part),
       engine: (part) => runTests(clone, 'npx vitest run test/apps/engine/processes.test.ts -t "kill -9"', part),
-      test: (part) => runTests(clone, 'npm test', part),
+      test: testClone,
     },
     only,
     report,
   )
   windows.end()
+
+  async function testClone(part: Report): Promise<void> {
+    await runTests(clone, 'npm test', part)
+    // The cmd of Wine 8 goes on after a failure before `&&`, so `npm test` has told only of its last step.
+    for (const line of manifest.scripts.check.split(' && ')) await windows.type(clone, [SET_PATH, line])
+    part.say('types and lint')
+  }
 
   async function usePackage(part: Report): Promise<void> {
     const project = join(windows.drive, 'my project')
