@@ -3,17 +3,20 @@
 //
 //   clone       `npm start`, the command, and the README's first steps, twice in one directory
 //   package     both packing scripts, and then the same steps and the vitest example in a project with the package
-//   scenarios   the scenarios of the protocol
+//   rules       the rules for files that the kit's likeness of Windows imposes
+//   scenarios   the scenarios of the protocol, and those that change files
 //   engine      the engine across a kill
 //   test        `npm test`
 //
 //   npm run verify -- wine [--only clone,engine] [--keep]     needs Wine, MinGW's linker, micromamba and npm's registry
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import manifest from '../../package.json' with { type: 'json' }
 import { parseBlocks } from '../docs/manual.ts'
 import { freePort } from '../kit/ports.ts'
 import { runToEnd } from '../kit/run.ts'
+import { UNDER_WINE } from '../systems/file-rules.ts'
 import { TEST_FILES, TEST_FOLDER } from '../tiers/files.ts'
 import { runParts } from './lib/parts.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
@@ -24,7 +27,8 @@ const SET_PATH = 'set PATH=%CD%\\node_modules\\.bin;%PATH%'
 const FIRST_STEPS = parseBlocks('README.md').filter(({ heading }) => heading === 'First steps')
 const RECORDS = FIRST_STEPS.find(({ output }) => output !== undefined)!
 const PROGRAMS = FIRST_STEPS.filter(({ language }) => language === 'ts')
-const SCENARIOS = TEST_FILES.filter(
+const ON_FILES = ['compaction', 'files', 'restart', 'retention'].map((name) => `scenarios/${name}.test.ts`)
+const OF_THE_PROTOCOL = TEST_FILES.filter(
   (path) => path.startsWith('scenarios/') && readFileSync(join(TEST_FOLDER, path), 'utf8').includes('inEveryWorld('),
 )
 
@@ -43,7 +47,8 @@ await verify('wine', { only: { type: 'string' } }, async ({ only }, report) => {
     {
       clone: (part) => takeFirstSteps(clone, 'npm start -- -o', part),
       package: usePackage,
-      scenarios: (part) => runTests(clone, `npx vitest run ${SCENARIOS.join(' ')}`, part),
+      rules: compareRules,
+      scenarios: (part) => runTests(clone, `npx vitest run ${[...OF_THE_PROTOCOL, ...ON_FILES].join(' ')}`, part),
       engine: (part) => runTests(clone, 'npx vitest run test/apps/engine/processes.test.ts -t "kill -9"', part),
       test: testClone,
     },
@@ -51,6 +56,12 @@ await verify('wine', { only: { type: 'string' } }, async ({ only }, report) => {
     report,
   )
   windows.end()
+
+  async function compareRules({ check }: Report): Promise<void> {
+    mkdirSync(join(windows.drive, 'rules'))
+    const output = await windows.type(clone, ['node test/systems/file-rules.mjs C:\\rules'])
+    check(isDeepStrictEqual(JSON.parse(output), UNDER_WINE), `the rules for files are those of the likeness: ${output}`)
+  }
 
   async function testClone(part: Report): Promise<void> {
     await runTests(clone, 'npm test', part)
