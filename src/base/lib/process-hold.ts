@@ -8,8 +8,10 @@ export class ProcessHold {
 
   /** It is safe to call this twice. */
   take(): void {
-    this.#channel ??= new MessageChannel()
-    this.#channel.port1.ref()
+    if (this.#channel !== null) return
+    this.#channel = new MessageChannel()
+    // Deno waits only for a port that has a listener.
+    this.#channel.port1.on('message', () => undefined).ref()
   }
 
   /** The process may end from now on, if it has nothing else to do. */

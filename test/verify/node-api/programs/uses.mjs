@@ -145,4 +145,5 @@ const USES = {
   },
 }
 
-await USES[use]().catch((error) => console.log(`rejected: ${error.message}`))
+// A top-level await would keep Deno alive by itself.
+USES[use]().catch((error) => console.log(`rejected: ${error.message}`))
