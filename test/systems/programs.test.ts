@@ -66,7 +66,9 @@ process.kill(process.pid, 'SIGKILL')
 test.each(['darwin', 'win32'])(
   'on %s an engine locks its directory, and keeps its records across a kill',
   async (system) => {
-    const command = [process.execPath, '--input-type=module', '-e', KEEPS_DATA, `${directory}/engine-${system}`]
+    const dir = temporaryDirectory('engine', directory)
+    writeFileSync(`${dir}/${system === 'darwin' ? '.DS_Store' : 'desktop.ini'}`, '')
+    const command = [process.execPath, '--input-type=module', '-e', KEEPS_DATA, dir]
     for (const offset of [0, 1]) {
       expect(await run(command, on(system))).toMatchObject({
         stdout: `${offset} DirectoryInUseError\n`,

@@ -10,8 +10,10 @@ import { isUuid, randomUuid, type Uuid } from '../../../base/model/uuid.ts'
 
 export const META_PROPERTIES = 'meta.properties'
 const VERSION = '1'
-/** A new file system leaves the first of these in its root, and an interrupted start leaves the others. */
-const HARMLESS = new Set(['lost+found', '.lock', '.writers.lock', '.writers.sock', `${META_PROPERTIES}.tmp`])
+/** A new file system, the Finder and the Explorer leave these in a folder. */
+const OF_THE_SYSTEM = ['lost+found', '.DS_Store', 'desktop.ini']
+const OF_AN_INTERRUPTED_START = ['.lock', '.writers.lock', '.writers.sock', `${META_PROPERTIES}.tmp`]
+const HARMLESS = new Set([...OF_THE_SYSTEM, ...OF_AN_INTERRUPTED_START])
 
 export interface LogDirectory {
   readonly path: string
