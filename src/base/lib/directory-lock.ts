@@ -24,8 +24,8 @@ const NOT_POSSIBLE = ['ENOSYS', 'EINVAL', 'ENOLCK', 'ENOTSUP']
 /** Errors from a directory that this process cannot write to. */
 const NOT_WRITABLE = ['EROFS', 'EACCES']
 /**
- * With this flag, macOS takes the lock of flock(2) as it opens a file, and Windows shares the file with nobody. Node has
- * no name for it. The values are from Apple's fcntl.h and libuv's win.h.
+ * With this flag, macOS takes the lock of flock(2) as it opens a file, and Windows shares the file with nobody. Node
+ * has no name for it. The values are from Apple's fcntl.h and libuv's win.h.
  */
 const O_EXLOCK = isMacos ? 0x20 : 0x1000_0000
 
