@@ -47,6 +47,11 @@ export const OMISSIONS: readonly Omission[] = [
   { file: 'apps/cli/bundle.test.ts', title: 'only its owner may read a bundle', ...MODES },
   { file: 'apps/cli/security/tls.test.ts', title: 'only certificates are readable by others', ...MODES },
   { file: 'base/config/security.test.ts', title: 'a variable that has no value, or is not allowed', ...LINKS },
+  {
+    file: 'features/tier/chunk-cache.test.ts',
+    systems: WINDOWS,
+    reason: 'it keeps removed files open, whose folder Windows may then not remove',
+  },
   { file: 'base/config/settings-file.test.ts', title: 'is not read to its end', ...DEVICES },
 
   {
