@@ -202,3 +202,35 @@ test('gaps from compaction do not count as corruption after the cleanup policy h
   expect(counters.get(COUNTER.damagedSegments)).toBe(0)
   await node.close()
 })
+
+test("a log that moves to another shard is not compacted while its old shard's checkpoint lists its segments", async () => {
+  const history = new History()
+  const disk = new FakeDisk()
+  const node = await newNode(disk, 2, 1, history)
+  await load(node, history, seededRandom(6), 200)
+  const { shard } = node.shards[0]!.routes.topicByName('durable')!.partitions[0]!
+  const giver = node.shards[shard]!.changes
+  const release = giver.releasePartitions.bind(giver)
+  let mayRelease = (): void => undefined
+  const released = new Promise<void>((resolve) => (mayRelease = resolve))
+  let isTaken = false
+  giver.releasePartitions = async (taken) => {
+    isTaken = true
+    await released
+    await release(taken)
+  }
+
+  const moved = node.move('durable', 0, 1 - shard)
+  while (!isTaken) await node.tick()
+  const log = node.shards[1 - shard]!.routes.topicByName('durable')!.partitions[0]!.log!
+  const { cleanOffset } = log
+  log.roll()
+  for (let i = 0; i < 400; i++) await node.tick()
+  expect(log.cleanOffset).toBe(cleanOffset)
+
+  mayRelease()
+  expect(await node.settle(moved)).toBe(true)
+  for (let i = 0; i < 400; i++) await node.tick()
+  expect(log.cleanOffset).toBeGreaterThan(cleanOffset)
+  await node.close()
+})

@@ -435,7 +435,7 @@ export class PartitionLog extends LogGaps {
     this.isMoving = true
   }
 
-  /** Ends a move: the log is closed by now, or stays on this shard. */
+  /** Ends a move: the log is closed by now, or belongs to this shard. */
   endMove(): void {
     this.isMoving = false
     this.#notifyStable()

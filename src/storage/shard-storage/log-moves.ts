@@ -6,7 +6,7 @@
 //   1. The old shard drains the log into fsynced segments, and describes it in a checkpoint row.
 //   2. The new shard opens the log from that row, as recovery would, and writes the row to a durable checkpoint.
 //   3. The old shard writes a durable checkpoint without the log.
-//   4. The new shard appends.
+//   4. The new shard appends, and may change the log's files. A compaction before step 3 would belie the old row.
 //
 // So recovery finds a row after a crash at any step. It finds two only while they are equal, and every batch that no
 // row covers is in the journal of one shard. Batches that remain in the old shard's journal are in segments too, and
@@ -203,14 +203,18 @@ export class LogMoves {
     return { checkpointRow: rowOf(log, this.#options.arenas), cleanOffset: log.cleanOffset, arrivals: log.arrivals }
   }
 
-  /** Like `open`. Resolves to false if a file of the log cannot be used, which its old shard may still have open. */
-  async take(route: PartitionRoute, moved: MovedLog): Promise<boolean> {
+  /**
+   * Like `open`, but the log stands still until its `endMove`. Resolves to null if a file of the log cannot be used,
+   * which its old shard may still have open.
+   */
+  async take(route: PartitionRoute, moved: MovedLog): Promise<PartitionLog | null> {
     try {
-      await this.open(route, moved)
-      return true
+      const log = await this.open(route, moved)
+      log.beginMove()
+      return log
     } catch (error) {
       if (!keepsOffline(error)) throw error
-      return false
+      return null
     }
   }
 

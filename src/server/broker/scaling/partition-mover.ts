@@ -19,6 +19,7 @@ export async function movePartitions(
     step: (shard: MovingShard, items: Item[]) => Promise<readonly Result[]>,
   ) => (await Promise.all(Array.from(groupBy(items, shardOf), ([shard, own]) => step(shards.get(shard)!, own)))).flat()
   const giverOf = ({ from }: PartitionMove) => from
+  const takerOf = ({ to }: PartitionMove) => to
 
   const answers = await Promise.all(all.map((shard) => shard.holdPartitions(moves)))
   const held = moves.filter((_, i) => answers.every((mayMove) => mayMove[i]))
@@ -29,6 +30,7 @@ export async function movePartitions(
     (taker, own) => taker.takePartitions(own),
   )
   await byShard(taken, giverOf, (giver, own) => giver.releasePartitions(own).then(() => []))
+  await byShard(taken, takerOf, (taker, own) => taker.thawPartitions(own).then(() => []))
   await Promise.all(all.map((shard) => shard.endMoves(taken)))
   return taken
 }

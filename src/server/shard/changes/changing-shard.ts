@@ -54,6 +54,8 @@ export interface MovingShard {
   takePartitions(frozen: readonly FrozenPartition[]): Promise<readonly PartitionMove[]>
   /** A giver closes those logs and removes their rows. It goes on with its other frozen ones. */
   releasePartitions(taken: readonly PartitionMove[]): Promise<void>
+  /** A taker lets those logs change again. Until then it refuses appends, so no shard may send any. */
+  thawPartitions(taken: readonly PartitionMove[]): Promise<void>
   /** Every shard routes those partitions to their takers, and resumes its appends. */
   endMoves(taken: readonly PartitionMove[]): Promise<void>
 }

@@ -5,6 +5,7 @@
 
 import { forEachLimited } from '../../../base/lib/limited.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { FrozenLog } from '../../../storage/shard-storage/log-moves.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { PartitionUsers } from '../partition-users.ts'
@@ -25,6 +26,8 @@ interface Held {
   /** The giver has these two from `freezePartitions` until `releasePartitions`. */
   frozen: FrozenLog | null
   queues: readonly MovedQueue[]
+  /** The taker has this from `takePartitions` on. */
+  arrived: PartitionLog | null
 }
 
 export class ShardMoves implements MovingShard {
@@ -66,7 +69,7 @@ export class ShardMoves implements MovingShard {
       const route = this.#routeOf(move)
       // The metadata may have changed since the move was planned.
       if (route?.placement !== 'here' || route.shard !== move.from || this.shard.features.pins(route)) return null
-      this.#held.set(route, { route, move, frozen: null, queues: [] })
+      this.#held.set(route, { route, move, frozen: null, queues: [], arrived: null })
       return route
     })
     const busy = await this.#users.hold([...this.#held.keys()])
@@ -97,9 +100,12 @@ export class ShardMoves implements MovingShard {
     const take = async () => {
       const taken: FrozenPartition[] = []
       await forEachLimited(all, LOGS_AT_ONCE, async (frozen) => {
-        const { route, move } = this.#heldOf(frozen.move)
-        if (frozen.log === null) routes.move(route, move.to)
-        else if (!(await logs.moves.take(route, frozen.log))) return
+        const held = this.#heldOf(frozen.move)
+        if (frozen.log === null) routes.move(held.route, held.move.to)
+        else {
+          held.arrived = await logs.moves.take(held.route, frozen.log)
+          if (held.arrived === null) return
+        }
         taken.push(frozen)
       })
       if (taken.some(({ log }) => log !== null)) await logs.storage.checkpointAgain()
@@ -123,6 +129,10 @@ export class ShardMoves implements MovingShard {
       return frozen === null ? [] : [{ frozen, shard: move.to }]
     })
     await this.unlessLost(() => this.shard.logs.moves.release(given), undefined)
+  }
+
+  async thawPartitions(taken: readonly PartitionMove[]): Promise<void> {
+    for (const move of taken) this.#heldOf(move).arrived?.endMove()
   }
 
   async endMoves(taken: readonly PartitionMove[]): Promise<void> {
