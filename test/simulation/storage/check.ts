@@ -334,8 +334,8 @@ export function checkTransactions(
   const undecided = ended.filter(({ lastOffset }) => lastOffset >= highWatermark).map(({ firstOffset }) => firstOffset)
   const least = Math.max(logStartOffset, Math.min(most, ...undecided))
   const isRight = lastStableOffset <= most && lastStableOffset >= least
-  // The batches do not tell everything about a transaction that began in the deleted part.
-  must(isRight || (!isWhole && lastStableOffset === logStartOffset), () => {
+  // The batches do not tell everything about a transaction that began before the log start offset.
+  must(isRight || (logStartOffset > 0 && lastStableOffset === logStartOffset), () => {
     return `${name}: committed records end at ${lastStableOffset}, not at ${least === most ? most : `${least} to ${most}`}`
   })
   const aborted = segments.flatMap((segment) => {
