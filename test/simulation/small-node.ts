@@ -452,7 +452,7 @@ export class SmallNode {
     const surveys = await this.settle(Promise.all(this.#paths.map(survey)))
     const recover = (shard: Shard, index: number) => shard.recover(surveys[directoryOfShard(index, surveys.length)])
     const reports = await this.settle(Promise.all(this.shards.map(recover)))
-    const damaged = this.shards.flatMap(({ logs }) => [...logs.manager.logs]).find(({ damage }) => damage !== null)
+    const damaged = this.shards.flatMap(({ logs }) => [...logs.manager.logs]).find(isDamaged)
     if (damaged !== undefined && !mayBeDamaged) {
       throw new Error(`${damaged.identity.directory} is found damaged: ${JSON.stringify(damaged.damage!.stored)}`)
     }
@@ -721,4 +721,14 @@ function settingsWith(overrides: readonly string[]): Settings {
   const { settings } = loadSettings({ overrides: [...RETENTION_NEVER, ...overrides] })
   settingsOf.set(key, settings)
   return settings
+}
+
+/**
+ * A crash may keep an `os` topic's only batch of an epoch, and take that epoch's journal entry. The replica then copies
+ * the batch again, which is no damage: see `doubtLoneEpochs`.
+ */
+function isDamaged({ damage, config }: PartitionLog): boolean {
+  if (damage === null) return false
+  const lacksNothing = damage.holes.length === 0 && damage.segments.size === 0 && !damage.isShort
+  return config.durable || !lacksNothing
 }
