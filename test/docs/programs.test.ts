@@ -1,5 +1,5 @@
 // Every TypeScript example in the manual and in the comments of src/ compiles and runs in a package that depends on
-// this one, and the API reference has no gaps.
+// this one.
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
