@@ -1,9 +1,9 @@
 // Imposes the rules of Windows or macOS for files on `node:fs` in this thread: see other-system.mjs.
 //
-// The rules of Windows are from Microsoft's pages "Naming Files, Paths, and Namespaces", FlushFileBuffers, DeleteFileW
-// and FILE_RENAME_INFORMATION, and the error codes from libuv's src/win. Where versions differ, the stricter holds:
-// libuv before 1.49, which Node 20 has, removes an open file only when it is closed. The rules of macOS are from
-// Apple's open(2), intro(2) and its guide to APFS.
+// The rules of Windows and their error codes follow libuv's src/win, and `verify wine` compares them with Wine. Where
+// versions differ, the stricter holds: libuv before 1.49, which Node 20 has, removes an open file only when it is
+// closed. Three rules that Wine lacks (test/systems/file-rules.ts), and those of macOS, have not been compared with the
+// real systems or their documents.
 //
 // The kernel's list of this process's descriptors says what is open, so every thread counts, but no other process.
 import { spawnSync } from 'node:child_process'

@@ -25,7 +25,7 @@ const NOT_POSSIBLE = ['ENOSYS', 'EINVAL', 'ENOLCK', 'ENOTSUP']
 const NOT_WRITABLE = ['EROFS', 'EACCES']
 /**
  * With this flag, macOS takes the lock of flock(2) as it opens a file, and Windows shares the file with nobody. Node
- * has no name for it. The values are from Apple's fcntl.h and libuv's win.h.
+ * has no name for it. The value for Windows is tested under Wine, and that for macOS only on a likeness.
  */
 const O_EXLOCK = isMacos ? 0x20 : 0x1000_0000
 
