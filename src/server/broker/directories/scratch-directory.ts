@@ -2,7 +2,7 @@
 //
 // A killed process leaves its directories behind, and the next start removes them. So they are named after the process,
 // and after its PID namespace, within which alone its id is unique.
-import { existsSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, sep } from 'node:path'
 import { diskReserveBytes } from '../../../base/config/limits.ts'
@@ -72,9 +72,10 @@ function removeWhatCanGo(path: string): void {
   }
 }
 
+/** A link has none, so that nothing outside of the directory is removed. */
 function namesIn(path: string): string[] {
   try {
-    return readdirSync(path)
+    return lstatSync(path).isDirectory() ? readdirSync(path) : []
   } catch {
     return []
   }
