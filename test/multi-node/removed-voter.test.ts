@@ -1,6 +1,5 @@
 // An operator means to remove the dead one of three voters, and names a live one. The dead one had a last replica.
 import { expect, onTestFinished, test } from 'vitest'
-import { updateFeaturesApi } from '../../src/base/wire/generated/57-update-features.ts'
 import { unregisterBrokerApi } from '../../src/base/wire/generated/64-unregister-broker.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { millraceCommand } from '../kit/broker-process.ts'
@@ -12,9 +11,12 @@ test('a voter keeps its vote while the others have no live majority, and a dead 
   onTestFinished(() => cluster.close())
   const bootstrap = cluster.addressOf(1)
   const command = async (line: string) => (await millrace(`${line} -b ${bootstrap}`)).join('\n')
-  const featureUpdates = [{ feature: 'kraft.version', maxVersionLevel: 1, allowDowngrade: false, upgradeType: 1 }]
-  const upgrade = { timeoutMs: 30_000, featureUpdates, validateOnly: false }
-  await expect.poll(() => cluster.anyClient.request(updateFeaturesApi, upgrade)).toMatchObject({ errorCode: 0 })
+  expect(await command('feature list')).toMatch(/^kraft.version +0 +0-1$/m)
+  await expect.poll(() => command('feature set kraft.version=1')).toMatch('exit 0')
+  for (const nodeId of [1, 2, 3]) {
+    const list = async () => (await millrace(`feature list -b ${cluster.addressOf(nodeId)}`)).join('\n')
+    await expect.poll(list).toMatch(/^kraft.version +1 +0-1$/m)
+  }
 
   await cluster.create('last', [3])
   await cluster.write('last', 'lost')

@@ -406,7 +406,7 @@ export class SmallNode {
   }
 
   #serve(loop: FrameLoop, shard: Shard, settings: Settings): void {
-    const data = { nodeId: shard.options.nodeId, clusterId: 'the-cluster', settings }
+    const data = { nodeId: shard.options.nodeId, clusterId: 'the-cluster', settings, shared: this.#shared }
     const fail = () => {
       this.failure ??= new Error('a shard calls the control thread, and there is none here')
       return new Promise<never>(() => undefined)

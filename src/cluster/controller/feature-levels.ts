@@ -29,8 +29,11 @@ export const SHARE_ARCHIVING_VERSION = 2
 /** A new cluster has each of these at level 1. */
 export const GROUP_FEATURES: readonly string[] = [GROUP_FEATURE, SHARE_FEATURE, STREAMS_FEATURE]
 
-/** This node can finalize these features. Each protocol that has a feature adds it here once it is served. */
-export const supportedFeatures: readonly SupportedFeature[] = [
+/** Level 1 makes the quorum dynamic (KIP-853). The quorum stores this level, so the metadata has no record of it. */
+export const KRAFT_FEATURE = 'kraft.version'
+
+/** The metadata may have these features. Each protocol that has a feature adds it here once it is served. */
+const supportedFeatures: readonly SupportedFeature[] = [
   { name: VERSION_FEATURE, minVersion: METADATA_VERSION, maxVersion: METADATA_VERSION_MAX },
   { name: TRANSACTION_FEATURE, minVersion: 0, maxVersion: TRANSACTION_VERSION },
   { name: ELR_FEATURE, minVersion: 0, maxVersion: 1 },
@@ -44,7 +47,7 @@ export const supportedFeatures: readonly SupportedFeature[] = [
 /** Brokers and controllers register for these features. */
 export const registeredFeatures: readonly SupportedFeature[] = [
   ...supportedFeatures,
-  { name: 'kraft.version', minVersion: 0, maxVersion: 1 },
+  { name: KRAFT_FEATURE, minVersion: 0, maxVersion: 1 },
 ]
 
 /** Returns the finalized features that clients may rely on. */

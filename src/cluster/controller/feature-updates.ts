@@ -5,7 +5,7 @@ import { ELR_FEATURE } from '../../base/model/ids.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, FeatureUpdate, ResultOf } from './commands.ts'
 import { commonInSyncMin } from './eligible-replicas.ts'
-import { registeredFeatures } from './feature-levels.ts'
+import { KRAFT_FEATURE, registeredFeatures } from './feature-levels.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 /**
@@ -25,7 +25,7 @@ export function updateFeatures(
     if (error !== null) return { records: [], result: { error } }
     const { name, level } = update
     // The quorum keeps this level in its own control records: see server/api/57-update-features.ts.
-    if (name === 'kraft.version') continue
+    if (name === KRAFT_FEATURE) continue
     if (name === ELR_FEATURE && level > 0) records.unshift(...commonInSyncMin(state))
     records.push({ type: 'FeatureLevelRecord', name, featureLevel: level })
   }
@@ -46,14 +46,14 @@ function validateUpdate(
   if (!registeredFeatures.some((each) => each.name === name)) return invalid(`Feature ${name} not found.`)
   const unsupported = unsupportedReason(state, name, level, quorum)
   if (unsupported !== null) return invalid(unsupported)
-  const current = name === 'kraft.version' ? (state.settings.kraftVersion ?? 0) : (state.image.features.get(name) ?? 0)
+  const current = name === KRAFT_FEATURE ? (state.settings.kraftVersion ?? 0) : (state.image.features.get(name) ?? 0)
   if (level < current && direction === 'upgrade') {
     return invalid(
       "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.",
     )
   }
   if (level > current && direction !== 'upgrade') return invalid("Can't downgrade to a newer version.")
-  if (name === 'kraft.version' && level < current) return invalid('kraft.version cannot be downgraded.')
+  if (name === KRAFT_FEATURE && level < current) return invalid('kraft.version cannot be downgraded.')
   if (name !== 'metadata.version' || level >= current) return null
   if (!VERSIONS_WITH_NEW_RECORDS.some((version) => version > level && version <= current)) return null
   const why =

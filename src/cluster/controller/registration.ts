@@ -13,7 +13,7 @@ import { forgetState, restoreState } from './balance/removed-brokers.ts'
 import type { ApiError, CommandOf, Registration, ResultOf } from './commands.ts'
 import { validateUnprotectingBroker } from './deletion-protection.ts'
 import { isElrEnabled } from './eligible-replicas.ts'
-import { UNREGISTER_CONTROLLER_VERSION, VERSION_FEATURE } from './feature-levels.ts'
+import { KRAFT_FEATURE, UNREGISTER_CONTROLLER_VERSION, VERSION_FEATURE } from './feature-levels.ts'
 import { registerLoneBroker } from './lone-broker.ts'
 import { updatePartitions } from './partition-updates.ts'
 import type { ClusterSettings, ControllerState, Outcome } from './state.ts'
@@ -145,7 +145,7 @@ function validateFeatures({ image, settings }: ControllerState, { features }: Re
     const message = "Request features do not contain 'metadata.version'"
     return { code: ErrorCode.InvalidRegistration, message }
   }
-  const levels = new Map([...image.features, ['kraft.version', settings.kraftVersion ?? 0]])
+  const levels = new Map([...image.features, [KRAFT_FEATURE, settings.kraftVersion ?? 0]])
   for (const name of new Set([...features.map((each) => each.name), ...levels.keys()])) {
     const level = levels.get(name) ?? 0
     const { minSupportedVersion: min, maxSupportedVersion: max } = features.find((each) => each.name === name) ?? {

@@ -16,7 +16,8 @@ import {
   apiVersionsCodec,
 } from '../../base/wire/generated/18-api-versions.ts'
 import type { Writer } from '../../base/wire/writer.ts'
-import { servedFeatures } from '../../cluster/controller/feature-levels.ts'
+import { KRAFT_FEATURE, registeredFeatures, servedFeatures } from '../../cluster/controller/feature-levels.ts'
+import type { ImageView } from '../../cluster/metadata/image.ts'
 import { type AdvertisedApi, defineShardApi, type ShardContext } from './define-api.ts'
 
 const SOFTWARE_VERSION = 3
@@ -27,22 +28,25 @@ const ZERO_MIN_VERSION = 4
 export type Features = Pick<ApiVersionsResponse, 'supportedFeatures' | 'finalizedFeaturesEpoch' | 'finalizedFeatures'>
 
 export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) => {
-  const { apiVersion, advertisedApis, supportedFeatures, image } = context
+  const { apiVersion, advertisedApis, image } = context
   if (apiVersion >= SOFTWARE_VERSION && !isClientSoftware(request)) return emptyResponse(ErrorCode.InvalidRequest)
   const error = validateTarget(request, context)
   if (error !== ErrorCode.None) return emptyResponse(error)
-  const response = apiVersionsResponse(apiVersion, advertisedApis, {
-    supportedFeatures: [...supportedFeatures],
-    finalizedFeaturesEpoch: image.offset,
-    finalizedFeatures: servedFeatures(image.features).map(([name, level]) => ({
-      name,
-      maxVersionLevel: level,
-      minVersionLevel: level,
-    })),
-  })
+  const response = apiVersionsResponse(apiVersion, advertisedApis, featuresOf(image, context.kraftVersion()))
   if (request.clientSoftwareName !== 'millrace') return response
   return { ...response, ...handshakeTags(context.requestPolicies.some((policy) => policy.judgesConditions)) }
 })
+
+/** A controller has no image while it starts. */
+export function featuresOf(image: ImageView | undefined, kraftVersion: number): Features {
+  const levels = image === undefined ? [] : servedFeatures(image.features)
+  if (kraftVersion > 0) levels.push([KRAFT_FEATURE, kraftVersion])
+  return {
+    supportedFeatures: [...registeredFeatures],
+    finalizedFeaturesEpoch: image?.offset ?? -1,
+    finalizedFeatures: levels.map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
+  }
+}
 
 /**
  * Another node may have taken over the address in a client's metadata. As in Kafka, a controller listener does not

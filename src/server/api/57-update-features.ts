@@ -6,6 +6,7 @@ import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { updateFeaturesCodec } from '../../base/wire/generated/57-update-features.ts'
 import type { CommandOf, FeatureUpdate, ResultOf } from '../../cluster/controller/commands.ts'
+import { KRAFT_FEATURE } from '../../cluster/controller/feature-levels.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 
@@ -45,7 +46,7 @@ async function update(
   { submit, nameVoters }: Pick<ControlContext, 'submit' | 'nameVoters'>,
 ): Promise<ResultOf<'update-features'>> {
   const { updates, validateOnly } = command
-  if (updates.some(({ name, level }) => name === 'kraft.version' && level === 1)) {
+  if (updates.some(({ name, level }) => name === KRAFT_FEATURE && level === 1)) {
     const trial = await submit('update-features', { ...command, validateOnly: true })
     const error = trial.error ?? (await nameVoters(validateOnly))
     if (error !== null) return { error }

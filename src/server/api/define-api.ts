@@ -23,7 +23,6 @@ import type { PartitionResult as ShareSummary } from '../../base/wire/generated/
 import type { Api } from '../../base/wire/generated/apis.ts'
 import type { Writer } from '../../base/wire/writer.ts'
 import type { ApiError, CommandOf, CommandType, ResultOf } from '../../cluster/controller/commands.ts'
-import type { SupportedFeature } from '../../cluster/controller/feature-levels.ts'
 import { refusalOf } from '../../cluster/controller/limits/unstorable-error.ts'
 import type { ProducerIdPool } from '../../cluster/controller/producer-id-pool.ts'
 import type { ImageView, MetadataImage } from '../../cluster/metadata/image.ts'
@@ -93,7 +92,7 @@ export interface ShardContext extends RequestContext {
   readonly isAlone: boolean
   readonly clusterId: string
   readonly advertisedApis: readonly AdvertisedApi[]
-  readonly supportedFeatures: readonly SupportedFeature[]
+  kraftVersion(): number
   /**
    * Creates topics with the broker's defaults. Resolves, with the errors of the others, when those that could be
    * created are in this thread's image. Never rejects. Null if auto.create.topics.enable is off.

@@ -11,7 +11,6 @@ import { SOFTWARE } from '../../base/model/protocol-values.ts'
 import { requestBody, responseOf } from '../../base/wire/bodies.ts'
 import { apiVersionsApi } from '../../base/wire/generated/18-api-versions.ts'
 import type { Reader } from '../../base/wire/reader.ts'
-import { supportedFeatures } from '../../cluster/controller/feature-levels.ts'
 import type { Peer } from '../../services/telemetry/client-telemetry.ts'
 import { clientSoftware, writeUnsupportedApiVersions } from '../api/18-api-versions.ts'
 import type { ColdApi, ShardContext } from '../api/define-api.ts'
@@ -19,6 +18,7 @@ import type { BareRequest, BareResponse } from '../api/envelope.ts'
 import type { Gate } from '../api/gate.ts'
 import { brokerApis } from '../api/table.ts'
 import type { Shard } from '../shard/shard.ts'
+import type { SharedMemory } from '../shard/shared-memory.ts'
 import { LongResponses } from './long-responses.ts'
 import { type ColdRequest, type ColdRequests, MalformedRequestError, type WriteBody } from './requests.ts'
 
@@ -35,6 +35,7 @@ interface NodeData {
   readonly settings: Settings
   readonly clusterId: string
   readonly nodeId: number
+  readonly shared: Pick<SharedMemory, 'kraftVersion'>
 }
 
 const OWN_SOFTWARE = `${SOFTWARE.clientSoftwareName} `
@@ -102,7 +103,7 @@ export class ShardRequests implements ColdRequests {
       isAlone: settings.cluster === null,
       clusterId,
       advertisedApis: brokerApis.advertised,
-      supportedFeatures,
+      kraftVersion: () => Atomics.load(new Uint8Array(this.#data.shared.kraftVersion), 0),
       routes: this.#shard.routes,
       callOwner: this.#shard.reading.ownerCalls.call,
       requestPolicies: this.#shard.features.requestPolicies,

@@ -43,6 +43,8 @@ export interface SharedMemory {
   lease: SharedArrayBuffer
   /** Its one word seeds the hashes of queues' keys, which go from shard to shard. It is 0 until its first use. */
   keySeed: SharedArrayBuffer
+  /** Its one byte is the level of kraft.version, which the quorum stores and the metadata lacks. */
+  kraftVersion: SharedArrayBuffer
   /** See `LimitedLog.writeOnce`. */
   loggedOnce: SharedArrayBuffer
   /** See `NodeTime`. */
@@ -81,6 +83,7 @@ export function createSharedMemory(
     budgets: createBudgetsMemory(),
     lease: createLeaseMemory(),
     keySeed: new SharedArrayBuffer(Uint32Array.BYTES_PER_ELEMENT),
+    kraftVersion: new SharedArrayBuffer(1),
     loggedOnce: createOnceMemory(),
     time: createTimeMemory(),
     helperThreads: new SharedArrayBuffer(shards * HELPERS * 4),

@@ -106,15 +106,14 @@ test('a name that ends in very many dashes is refused', async () => {
 })
 
 test('features: supported, finalized, and in v3 none whose lowest version is 0', async () => {
-  const supportedFeatures = [
-    { name: 'metadata.version', minVersion: 25, maxVersion: 25 },
-    { name: 'group.version', minVersion: 0, maxVersion: 1 },
-  ]
-  const v3 = await call(3, kcat, shardContext(image, { supportedFeatures }))
-  expect(v3.supportedFeatures).toEqual([supportedFeatures[0]])
+  const v3 = await call(3, kcat, shardContext(image))
+  expect(v3.supportedFeatures).toEqual([{ name: 'metadata.version', minVersion: 25, maxVersion: 33 }])
   expect(v3.finalizedFeatures).toEqual([{ name: 'metadata.version', maxVersionLevel: 25, minVersionLevel: 25 }])
   expect(v3.finalizedFeaturesEpoch).toBe(image.offset)
-  expect((await call(4, kcat, shardContext(image, { supportedFeatures }))).supportedFeatures).toEqual(supportedFeatures)
+
+  const v4 = await call(4, kcat, shardContext(image, { kraftVersion: () => 1 }))
+  expect(v4.supportedFeatures).toContainEqual({ name: 'kraft.version', minVersion: 0, maxVersion: 1 })
+  expect(v4.finalizedFeatures).toContainEqual({ name: 'kraft.version', maxVersionLevel: 1, minVersionLevel: 1 })
 })
 
 test('transaction.version is reported once it is finalized', async () => {

@@ -8,7 +8,6 @@ import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-r
 import { Reader } from '../../../src/base/wire/reader.ts'
 import { Writer } from '../../../src/base/wire/writer.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
-import { supportedFeatures } from '../../../src/cluster/controller/feature-levels.ts'
 import { ProducerIdPool } from '../../../src/cluster/controller/producer-id-pool.ts'
 import type { ControllerSettings } from '../../../src/cluster/controller/state.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
@@ -91,7 +90,7 @@ export function shardContext(image: MetadataImage, change: Partial<ShardContext>
     nodeId: 1,
     clusterId: 'the-cluster',
     advertisedApis: [],
-    supportedFeatures,
+    kraftVersion: () => 0,
     requestPolicies: [],
     onTopicNamed: () => undefined,
     hangUp: () => undefined,

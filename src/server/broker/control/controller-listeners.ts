@@ -10,10 +10,9 @@ import type { Env } from '../../../base/lib/env.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
-import { registeredFeatures } from '../../../cluster/controller/feature-levels.ts'
 import type { QuorumLeader } from '../../../cluster/raft/quorum-options.ts'
 import type { LogDirectory } from '../../../cluster/raft/store/log-directory.ts'
-import type { Features } from '../../api/18-api-versions.ts'
+import { type Features, featuresOf } from '../../api/18-api-versions.ts'
 import { controllerApis } from '../../api/table.ts'
 import { addressLimits } from '../../net/connection-quota.ts'
 import { ActiveController } from '../active-controller.ts'
@@ -231,18 +230,7 @@ export class ControllerListeners {
 
   #features(): Features {
     const { image, quorum } = this.#served?.plane ?? {}
-    const levels = new Map(image?.features)
-    // The image has no record of kraft.version.
-    if (quorum !== undefined && quorum.kraftVersion > 0) levels.set('kraft.version', quorum.kraftVersion)
-    return {
-      supportedFeatures: registeredFeatures.map((feature) => ({ ...feature })),
-      finalizedFeaturesEpoch: image?.offset ?? -1,
-      finalizedFeatures: Array.from(levels, ([name, level]) => ({
-        name,
-        minVersionLevel: level,
-        maxVersionLevel: level,
-      })),
-    }
+    return featuresOf(image, quorum?.kraftVersion ?? 0)
   }
 }
 

@@ -10,6 +10,7 @@ import { parseScramCredential } from '../../../base/sasl/scram-credentials.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import {
   GROUP_FEATURES,
+  KRAFT_FEATURE,
   METADATA_VERSION,
   registeredFeatures,
   SHARE_ARCHIVING_VERSION,
@@ -40,7 +41,6 @@ export interface FormattingOptions {
 }
 
 const METADATA = 'metadata.version'
-const KRAFT = 'kraft.version'
 
 type RandomBytes = (count: number) => Uint8Array
 
@@ -161,15 +161,15 @@ function featureRecords(
     if (levels.has(METADATA)) throw new Error(`--release-version and --feature ${METADATA} conflict: give only one`)
     levels.set(METADATA, level)
   }
-  const kraft = levels.get(KRAFT) ?? (hasDynamicVoters ? 1 : 0)
+  const kraft = levels.get(KRAFT_FEATURE) ?? (hasDynamicVoters ? 1 : 0)
   if (kraft > 0 !== hasDynamicVoters) {
     throw new Error(
       hasDynamicVoters
-        ? `${KRAFT} must be 1 with --standalone or --initial-controllers`
-        : `${KRAFT} can only be 1 with --standalone or --initial-controllers`,
+        ? `${KRAFT_FEATURE} must be 1 with --standalone or --initial-controllers`
+        : `${KRAFT_FEATURE} can only be 1 with --standalone or --initial-controllers`,
     )
   }
-  levels.delete(KRAFT)
+  levels.delete(KRAFT_FEATURE)
   const first = levels.get(METADATA) ?? METADATA_VERSION
   levels.delete(METADATA)
   if (!levels.has(TRANSACTION_FEATURE)) levels.set(TRANSACTION_FEATURE, TRANSACTION_VERSION)

@@ -87,7 +87,8 @@ export class BrokerShards {
   readonly #options: BrokerShardsOptions
   /** The workers that wait for `start`, by the number of their shard. Empty if the shard runs on this thread. */
   #workers: ShardThread[] = []
-  /** These five are null before `start`. */
+  /** These six are null before `start`. */
+  #quorum: { readonly kraftVersion: number } | null = null
   #launcher: ShardLauncher | null = null
   #running: RunningShards | null = null
   #scaling: NodeScaling | null = null
@@ -172,9 +173,15 @@ export class BrokerShards {
       if (!batch.isPart) this.#options.onApplied(batch.offset)
       return []
     }
+    this.#shareKraftVersion()
     const slices = this.#feed.slicesOf(batch)
     for (const slice of slices) this.#running!.send(packMetadata(slice))
     return slices
+  }
+
+  /** The level rises with a control batch, which is passed on like any other. */
+  #shareKraftVersion(): void {
+    Atomics.store(new Uint8Array(this.#options.shared.kraftVersion), 0, this.#quorum!.kraftVersion)
   }
 
   /** Tells the shards of a failed log directory to go on without it. */
@@ -336,6 +343,8 @@ export class BrokerShards {
 
     // The engine has a route for every partition, and its handles must be those of the shards.
     this.#feed = new ShardFeed(plane.image, settings.cluster === null || engine !== null ? null : settings['node.id'])
+    this.#quorum = plane.quorum
+    this.#shareKraftVersion()
     const image = this.#feed.begin()
     running.enginePlacement = engine?.begin(image, start, this.#options.shared.shards, directories.ids) ?? null
     for (const shard of this.all) shard.notify.begin(image, start)
