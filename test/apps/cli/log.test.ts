@@ -1,9 +1,9 @@
 // `millrace log` on the files of a stopped and of a killed broker: first intact, then corrupted.
 import { createHash } from 'node:crypto'
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { appendFile, cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { Codec } from '../../../src/base/model/codec.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { type Client, createTopic, deleteRecords, produce } from '../../kit/client.ts'
@@ -192,6 +192,32 @@ describe('check', () => {
       expect.stringMatching(/^believed-0: damaged: .* the batch at offset 1: unreadable records: gzip: /),
     )
     await trusting.destroy()
+  })
+
+  test('bytes behind the end of a cleanly stopped log are announced, and a start sets them aside', async () => {
+    const node = await TestBroker.start({ 'millrace.shards': 1 })
+    onTestFinished(() => node.destroy())
+    const client = await node.connect()
+    await createTopic(client, 'grown', 1)
+    await produce(client, 'grown', 0, batchOf([{ value: 'known' }]))
+    await node.stop()
+    const first = join(node.directory, 'grown-0', `${FIRST}.log`)
+    const knownBytes = (await readFile(first)).length
+    const behind = batchOf([{ value: 'behind the end' }])
+    const later = batchOf([{ value: 'in a later segment' }])
+    await appendFile(first, behind)
+    await writeFile(join(node.directory, 'grown-0', '00000000000000000002.log'), later)
+
+    expect(await millrace(`log check ${node.directory}`)).toContainEqual(
+      `grown-0: torn: 00000000000000000002.log: the next start truncates ${later.length} bytes from byte 0 on; ` +
+        `${FIRST}.log: the next start truncates ${behind.length} bytes from byte ${knownBytes} on`,
+    )
+
+    await node.start({ 'millrace.shards': 1 })
+    await node.stop()
+    const kept = await hashes(node.directory)
+    for (const batch of [behind, later]) expect(kept.join()).toContain(createHash('sha1').update(batch).digest('hex'))
+    expect(await millrace(`log check ${node.directory}`)).toContainEqual(expect.stringMatching(/^grown-0: whole: /))
   })
 
   test('a directory without meta.properties, and one that is in use, are rejected', async () => {

@@ -24,7 +24,7 @@ import { loadTier, type StoredTier, seedAt, storeTier, TIER_FILE, unknownTier } 
 import { endBefore } from '../removal/truncations.ts'
 import { recoverTransactions } from '../transaction-recovery.ts'
 import { caseOf, type FactsOf, LOG_CASES, type LOG_FACTS, type LogCase, type LogPlan } from './decisions.ts'
-import { fingerprintOf, openRowSegment, openSealedSegments } from './row-segments.ts'
+import { fingerprintOf, openRowSegment, openSealedSegments, type RowSegmentsOptions } from './row-segments.ts'
 
 const SEGMENT_FILE = /^\d{20}\.log$/
 
@@ -133,7 +133,11 @@ async function followPlan(
   }
 
   const wasTruncated = trust === 'truncation'
-  const log = await (wasTruncated ? recoverTruncated : recoverFromRow)(recovery, bases, checkpointRow)
+  // A clean stop leaves nothing beyond the row's end, so the journal has no copy of what is there.
+  const onSurplus = recovery.lastStop === 'clean' ? recovery.onDiscarded : undefined
+  const log = wasTruncated
+    ? await recoverTruncated(recovery, bases, checkpointRow)
+    : await recoverFromRow({ ...recovery, onSurplus }, bases, checkpointRow)
   const { disk, damage, crc32c } = recovery
   const known = { disk, names, checkpointRow, wasTruncated, damage, crc32c, ...promotionOf(recovery) }
   return { ...log, transactions: await recoverTransactions({ ...known, ...log }) }
@@ -280,14 +284,19 @@ async function endIn({ disk, identity }: RecoveryOptions, base: number, offset: 
 }
 
 async function recoverFromRow(
-  options: Recovery,
+  options: Recovery & Pick<RowSegmentsOptions, 'onSurplus'>,
   bases: number[],
   checkpointRow: PartitionCheckpoint,
 ): Promise<RecoveredLog> {
   const { disk, identity, leaderEpoch } = options
   const { directory } = identity
   const beyond = bases.filter((base) => base > checkpointRow.segmentBaseOffset)
-  for (const base of beyond) await removeSegmentFiles(disk, directory, base)
+  for (const base of beyond) {
+    const path = segmentPath(directory, base, 'log')
+    const surplusBytes = options.onSurplus === undefined ? 0 : await disk.sizeOf(path)
+    if (surplusBytes > 0) await options.onSurplus?.(path, 0, surplusBytes)
+    await removeSegmentFiles(disk, directory, base)
+  }
   // A power cut must not bring the removed files back among later segments.
   if (beyond.length > 0) await disk.syncDirectory(directory)
   const { segmentBaseOffset, drainedOffset } = checkpointRow

@@ -12,6 +12,7 @@ import { type PartitionCheckpoint, UNKNOWN_SIZE } from '../../journal/checkpoint
 import type { Damage } from '../../log/damage.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import { isUnusable, probeSegment } from '../../log/read/segment-probe.ts'
+import type { WalkOptions } from '../../log/read/segment-walk.ts'
 import { loadIndexes } from '../../log/segment/index-files.ts'
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
 import { caseOf, type LogPlan, SEGMENT_CASES } from './decisions.ts'
@@ -26,6 +27,8 @@ export interface RowSegmentsOptions extends Pick<LogPlan, 'walk' | 'endWithoutFi
   readonly truncationOffset: number
   /** It has what the row has stored, and gets the segments that are bad. */
   readonly damage: Damage
+  /** Called before bytes beyond the row's end are removed. It is absent where the journal explains such bytes. */
+  readonly onSurplus?: WalkOptions['onDiscarded']
 }
 
 /**
@@ -162,7 +165,11 @@ async function reopen(options: RowSegmentsOptions, segment: Segment, row: Partit
   let fault = ''
   const load = async (file: DiskFile) => {
     if (walk === 'no further') {
-      if ((await file.size()) > segment.drainedBytes) await file.truncate(segment.drainedBytes)
+      const surplusBytes = (await file.size()) - segment.drainedBytes
+      if (surplusBytes > 0) {
+        await options.onSurplus?.(segment.path, segment.drainedBytes, surplusBytes)
+        await file.truncate(segment.drainedBytes)
+      }
       // A sealed segment ends where its file does. An earlier recovery may have truncated the file, and been killed
       // before the fsync.
       await file.sync()
