@@ -1,13 +1,15 @@
 // Runs the install commands of README.md and docs/install.md word for word, in a fresh clone of HEAD. It takes the
 // README's first steps in the clone, and again in a project that has installed the packed clone.
 //
-//   npm run verify -- clone [--small] [--keep]     needs the npm registry and a compiler
+//   npm run verify -- clone [--small] [--cores N] [--keep]     needs the npm registry and a compiler
 //
-// `--small` leaves out `npm test`, and installs without the add-on, so it starts no cluster.
+// `--small` leaves out `npm test`, and installs without the add-on, so it starts no cluster. With `--cores`,
+// Node reports that many cores to every command.
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { Page, parseBlocks } from '../docs/manual.ts'
 import { isServer, Terminal } from '../docs/terminal.ts'
+import { onHostWith } from '../kit/large-host.ts'
 import { freePort } from '../kit/ports.ts'
 import { runToEnd } from '../kit/run.ts'
 import { until } from '../kit/until.ts'
@@ -41,7 +43,7 @@ function filesBelow(folder: string): Map<string, string> {
   return new Map(paths.filter((path) => !path.startsWith('node_modules/')).map((path) => [path, textOf(path)]))
 }
 
-await verify('clone', {}, async ({ small }, { directory, check, say }) => {
+await verify('clone', { cores: { type: 'string' } }, async ({ small, cores }, { directory, check, say }) => {
   await runToEnd(['git', 'clone', '--quiet', ROOT, join(directory, 'millrace')])
   const port = await freePort([1, 2, 10, 11, 12, 20, CONSOLE_DISTANCE, 1000, 1001, 1002])
   const clone = openTerminal('millrace')
@@ -72,6 +74,10 @@ await verify('clone', {}, async ({ small }, { directory, check, say }) => {
     rmSync(join(terminal.directory, 'bin/millrace'))
     // With this setting npx fails rather than download a package named millrace.
     Object.assign(terminal.environment, { npm_config_yes: 'false' }, small && { MILLRACE_NATIVE: 'off' })
+    if (cores !== undefined) {
+      const { nodeArguments, environment } = onHostWith(Number(cores))
+      Object.assign(terminal.environment, environment, { NODE_OPTIONS: nodeArguments.join(' ') })
+    }
     return terminal
   }
 
