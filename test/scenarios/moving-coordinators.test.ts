@@ -16,7 +16,7 @@ const END_TXN_VERSION = 1
 /** After this time a scrape goes on without a shard. On an overloaded machine a move may take longer. */
 const SHARD_WAIT_MS = 2000
 
-test('every commit of offsets or of a transaction succeeds, and every scrape has every group once', async () => {
+test('every commit and every bump of an epoch succeeds, and every scrape has every group once', async () => {
   const directory = temporaryDirectory('moving-coordinators')
   const httpPort = await freePort()
   const settings = { 'millrace.http.listener': `127.0.0.1:${httpPort}`, 'millrace.journal.bytes': 16 << 20 }
@@ -45,6 +45,15 @@ test('every commit of offsets or of a transaction succeeds, and every scrape has
       expect(ended.errorCode).toBe(0)
     }
   })
+  const bumpAll = GROUPS.map(async (group) => {
+    const client = await Client.connect(broker.port)
+    let producer = await initProducer(client, `bumping-${group}`)
+    while (!isOver) {
+      const next = await initProducer(client, producer.transactionalId, producer)
+      expect(next.producerEpoch).toBe(producer.producerEpoch + 1)
+      producer = next
+    }
+  })
   let judgedCount = 0
   const scrape = async () => {
     while (!hasCycled()) {
@@ -60,6 +69,6 @@ test('every commit of offsets or of a transaction succeeds, and every scrape has
     }
     isOver = true
   }
-  await Promise.all([scrape(), ...commitAll, ...transactAll])
+  await Promise.all([scrape(), ...commitAll, ...transactAll, ...bumpAll])
   expect(judgedCount).toBeGreaterThan(10)
 })

@@ -293,6 +293,7 @@ export const EXTENSIONS: readonly Extension[] = [
       'ShareUpdateValue.stateEpoch',
       'ShareUpdateValue.createTimestamp',
       'GroupMetadataValue.isProvisional',
+      'TransactionLogValue.lastProducerEpoch',
     ],
   },
 ]

@@ -2,6 +2,8 @@
 // Records of __transaction_state, as Kafka's transaction coordinators write them.
 //
 // A key begins with an int16 that is 0, a value with its version. A null value is a tombstone.
+//
+// The tag 10000 is millrace's own. Kafka has that epoch only in memory.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { type Reader, readItems } from '../reader.ts'
@@ -35,6 +37,7 @@ export interface TransactionLogValue {
   transactionStartTimestampMs: number
   clientTransactionVersion: number
   nextProducerEpoch: number
+  lastProducerEpoch: number
 }
 
 export function readTransactionLogValue(reader: Reader, version: number): TransactionLogValue {
@@ -51,6 +54,7 @@ export function readTransactionLogValue(reader: Reader, version: number): Transa
     transactionStartTimestampMs: 0,
     clientTransactionVersion: 0,
     nextProducerEpoch: -1,
+    lastProducerEpoch: -1,
   }
   const { view } = reader
   const at = reader.take(15)
@@ -80,6 +84,8 @@ export function readTransactionLogValue(reader: Reader, version: number): Transa
         into.clientTransactionVersion = reader.readInt16()
       } else if (tag === 3) {
         into.nextProducerEpoch = reader.readInt16()
+      } else if (tag === 10000) {
+        into.lastProducerEpoch = reader.readInt16()
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -130,6 +136,12 @@ export function writeTransactionLogValue(writer: Writer, version: number, value:
     if (value.nextProducerEpoch !== -1) {
       const mark = writer.beginTag(3)
       writer.writeInt16(value.nextProducerEpoch)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.lastProducerEpoch !== -1) {
+      const mark = writer.beginTag(10000)
+      writer.writeInt16(value.lastProducerEpoch)
       writer.endTag(mark)
       tags++
     }

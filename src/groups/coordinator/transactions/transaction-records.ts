@@ -43,7 +43,7 @@ export function readStateRecord(key: Uint8Array, value: Uint8Array | null): Repl
     previousProducerId: read.previousProducerId,
     nextProducerId: read.nextProducerId,
     epoch: read.producerEpoch,
-    lastEpoch: -1,
+    lastEpoch: read.lastProducerEpoch,
     timeoutMs: read.transactionTimeoutMs,
     partitions: transactionPartitions?.length ? transactionPartitions : NO_PARTITIONS,
     startMs: read.transactionStartTimestampMs,
@@ -54,12 +54,12 @@ export function readStateRecord(key: Uint8Array, value: Uint8Array | null): Repl
 }
 
 /**
- * `level` is that of the feature transaction.version. Records of level 0 have no tagged fields, so they can only hold
- * the old protocol.
+ * `level` is that of the feature transaction.version. At level 0 Kafka writes version 0, which has no tagged fields.
+ * Every broker that can be in the cluster reads version 1 too.
  */
 export function stateRecord(transactionalId: string, state: TransactionState, level: number): CoordinatorRecord {
   const key = idKey(transactionalId)
-  const version = level >= 1 ? 1 : 0
+  const version = level >= 1 || state.lastEpoch !== -1 ? 1 : 0
   writer.rewind()
   writer.writeInt16(version)
   writeTransactionLogValue(writer, version, {
@@ -74,6 +74,7 @@ export function stateRecord(transactionalId: string, state: TransactionState, le
     transactionStartTimestampMs: state.startMs,
     clientTransactionVersion: state.version,
     nextProducerEpoch: -1,
+    lastProducerEpoch: state.lastEpoch,
   })
   return { key, value: writer.written().slice() }
 }

@@ -32,7 +32,10 @@ export interface TransactionState {
   readonly nextProducerId: number
   /** The producer epoch, or -1 before the first producer. */
   readonly epoch: number
-  /** The previous epoch if its producer may still retry with it, otherwise -1. It is not stored in the log. */
+  /**
+   * The previous epoch if its producer may still retry with it, otherwise -1. Unlike in Kafka it is stored, because a
+   * coordinator moves between shards, and its requests are then repeated.
+   */
   readonly lastEpoch: number
   readonly timeoutMs: number
   readonly partitions: readonly PartitionsSchema[]

@@ -24,6 +24,21 @@ test('an id is free again after a failed append, and the epoch is not bumped twi
   expect(bench.init()).toMatchObject({ errorCode: 0, producerEpoch: 2 })
 })
 
+test.each([0, 2])('at level %i the next coordinator knows a repeated bump from a producer that is fenced', (level) => {
+  const bench = new Bench()
+  bench.level = level
+  const { producerId, producerEpoch } = bench.init()
+  const bump = () => bench.init({ producerId, producerEpoch })
+  expect(bump()).toMatchObject({ errorCode: 0, producerEpoch: 1 })
+  bench.restart()
+  expect(bump()).toMatchObject({ errorCode: 0, producerEpoch: 1 })
+
+  expect(bench.init()).toMatchObject({ errorCode: 0, producerEpoch: 2 })
+  bench.restart()
+  expect(bump().errorCode).toBe(ErrorCode.ProducerFenced)
+  expect(bench.init({ producerId, producerEpoch: 1 }).errorCode).toBe(ErrorCode.ProducerFenced)
+})
+
 test('a failed disk returns NOT_COORDINATOR', () => {
   const bench = new Bench()
   bench.holds.add('append')

@@ -83,13 +83,21 @@ const statesOf = ({ records = [] }: Recorded) =>
 const LETS_IN_AGAIN = /Complete.* of version 1: EndTxn 5 .*, epoch before$/
 const FENCED = { errorCode: ErrorCode.ProducerFenced, producerId: -1, producerEpoch: -1 }
 
+/** Apache Kafka's next coordinator fences a producer that repeats its bump. Ours repeats the response. */
+const REPEATS_BUMP = 'the coordinator moves: a producer reinitializes with the epoch before'
+
+function expectedOf({ name }: Case): Response[] | undefined {
+  const responses = recorded.get(name)?.responses
+  if (name === REPEATS_BUMP) return responses?.with(2, responses[1]!)
+  return LETS_IN_AGAIN.test(name) ? responses?.with(1, FENCED) : responses
+}
+
 async function compare(cases: readonly Case[], settings = {}): Promise<void> {
   const ours: Record<string, unknown> = {}
   const kafkas: Record<string, unknown> = {}
   for (const testCase of cases) {
     ours[testCase.name] = (await responsesOf(testCase, settings)).responses
-    const responses = recorded.get(testCase.name)?.responses
-    kafkas[testCase.name] = LETS_IN_AGAIN.test(testCase.name) ? responses?.with(1, FENCED) : responses
+    kafkas[testCase.name] = expectedOf(testCase)
   }
   expect(ours).toEqual(kafkas)
 }
@@ -104,11 +112,13 @@ test('longer histories of an id get Apache Kafka’s responses', async () => {
   await compare(twoPhaseStories(), { isTwoPhaseCommitEnabled: true })
 })
 
-test('the log has the same records as Apache Kafka’s', async () => {
+test('the log has the same records as Apache Kafka’s, but for our own tag', async () => {
   for (const testCase of [...stories(1), ...stories(2), ...storiesAtLastEpoch(), ...moves()]) {
     const kafkas = statesOf(recorded.get(testCase.name)!)
+    if (testCase.name === REPEATS_BUMP) kafkas.push(kafkas.at(-1)!)
     const { states } = await responsesOf(testCase)
-    expect(comparable(states), testCase.name).toEqual(comparable(kafkas))
+    const untagged = states.map((state) => state && { ...state, lastEpoch: -1 })
+    expect(comparable(untagged), testCase.name).toEqual(comparable(kafkas))
   }
 })
 
