@@ -87,7 +87,6 @@ export function changePartition(
   const elr = isElrOver ? [] : eligible.filter((id) => !isAlone || id !== elected.leader)
   // The leader epoch is bumped for a removed replica too, so that it notices the removal.
   const isNewEpoch = isElected || before.replicas.some((id) => !assigned.replicas.includes(id))
-  const recoveryState = recoveryStateAfter(before, change, isElected && elected.isUnclean)
   const directories = directoriesAfter(before, assigned.replicas, change, circumstances)
   const record: PartitionChangeRecord = {
     type: 'PartitionChangeRecord',
@@ -98,7 +97,7 @@ export function changePartition(
     replicas: changed(before.replicas, assigned.replicas),
     removingReplicas: changed(before.removingReplicas, assigned.removingReplicas),
     addingReplicas: changed(before.addingReplicas, assigned.addingReplicas),
-    leaderRecoveryState: recoveryState === before.leaderRecoveryState ? RECOVERY_STATE_UNCHANGED : recoveryState,
+    leaderRecoveryState: recoveryStateOf(before, change, isElected && elected.isUnclean),
     directories: changed(directoriesOf(before), directories),
     eligibleLeaderReplicas: changed(before.eligibleLeaderReplicas, elr),
     lastKnownElr:
@@ -190,9 +189,14 @@ function uncleanCandidates(
   return mayOneReturn ? earlier : addingReplicas
 }
 
-function recoveryStateAfter(before: PartitionImage, change: RequestedChange, isUnclean: boolean): number {
+/**
+ * Every node knows an unclean election by this field, and reports it. So unlike Kafka's record, ours has the state even
+ * if the partition is still recovering from an earlier one.
+ */
+function recoveryStateOf(before: PartitionImage, change: RequestedChange, isUnclean: boolean): number {
   const state = change.leaderRecoveryState ?? before.leaderRecoveryState
-  return isUnclean && state === before.leaderRecoveryState ? RECOVERING : state
+  if (state !== before.leaderRecoveryState) return state
+  return isUnclean ? RECOVERING : RECOVERY_STATE_UNCHANGED
 }
 
 /** While a partition has no leader, it remembers the last one. */

@@ -21,3 +21,19 @@ test('an unclean election is counted by every node and logged by the active cont
   expect(elections.decidedCount).toBe(1)
   expect(logged).toEqual(['a leader that may lack acknowledged records was elected for t1-0'])
 })
+
+test('an unclean election is counted although the partition is still recovering from the last', () => {
+  const elections = new UncleanElections()
+  const play = new ClusterPlay().join(1, 2).topic(1, [1, 2])
+  play.beat(1, { wantFence: true })
+  for (const [gone, back] of [
+    [2, 1],
+    [1, 2],
+  ] as const) {
+    play.beat(gone, { wantFence: true })
+    play.beat(back)
+    const { records } = play.do('elect-leaders', { election: 'unclean', partitions: null })
+    elections.onBatch({ offset: 0, epoch: 1, records }, play.committed, true)
+  }
+  expect(elections.count).toBe(2)
+})

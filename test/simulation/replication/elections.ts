@@ -4,7 +4,6 @@ import type { PartitionChangeRecord } from '../../../src/base/wire/generated/met
 import type { PartitionImage } from '../../../src/cluster/metadata/topics.ts'
 
 const RECOVERING = 1
-const UNCHANGED = -1
 
 /** How a replica became the leader. */
 export interface Election {
@@ -36,7 +35,6 @@ export function isForced(before: PartitionImage, record: PartitionChangeRecord):
   return isOver && before.isr.every(isAdded) && !(replicas ?? before.replicas).some(isAdded)
 }
 
-export function isUnclean(before: PartitionImage, { leader, leaderRecoveryState }: PartitionChangeRecord): boolean {
-  if (leaderRecoveryState !== UNCHANGED) return leaderRecoveryState === RECOVERING
-  return before.leaderRecoveryState === RECOVERING && !eligibleOf(before).includes(leader)
+export function isUnclean({ leaderRecoveryState }: PartitionChangeRecord): boolean {
+  return leaderRecoveryState === RECOVERING
 }

@@ -128,7 +128,7 @@ export class Truth {
       return
     }
     this.elections++
-    if (isUnclean(before, record)) {
+    if (isUnclean(record)) {
       this.#open(partition, epoch)
       const { name } = partition
       const serving = isFirstForced ? [] : electableOf(before).filter((id) => this.#serves(id))

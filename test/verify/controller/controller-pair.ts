@@ -2,6 +2,7 @@
 
 import { UNASSIGNED } from '../../../src/base/model/directory-ids.ts'
 import { errorName } from '../../../src/base/model/error-codes.ts'
+import { RECOVERING } from '../../../src/base/model/protocol-values.ts'
 import type { Codec } from '../../../src/base/wire/codec.ts'
 import type { PartitionRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
@@ -270,7 +271,16 @@ export class ControllerPair {
    * Kafka's controller lets a broker with several log directories choose one (KIP-858), whereas millrace's chooses for
    * it.
    */
-  #textOf(record: AnyMetadataRecord): string {
+  /** Only our record of an unclean election repeats that the partition is recovering. */
+  #withRecoveryState(record: AnyMetadataRecord): AnyMetadataRecord {
+    if (record.type !== 'PartitionChangeRecord' || record.leader < 0) return record
+    const after = this.#theirs.topics.byId(record.topicId)?.partitions[record.partitionId]
+    const isImplied = after?.leaderRecoveryState === RECOVERING && record.leaderRecoveryState === -1
+    return isImplied ? { ...record, leaderRecoveryState: RECOVERING } : record
+  }
+
+  #textOf(given: AnyMetadataRecord): string {
+    const record = this.#withRecoveryState(given)
     if (!('directories' in record) || record.directories === null) return canonical(record)
     const replicas = record.replicas ?? this.#partitionOf(record).replicas
     const directories = record.directories.map((directory, index) => {
