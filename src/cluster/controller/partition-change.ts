@@ -75,9 +75,15 @@ export function changePartition(
   circumstances: Circumstances,
 ): PartitionChangeRecord | null {
   const { isElrEnabled, inSyncMin } = circumstances
-  const assigned = assignmentAfter(before, change, circumstances)
-  const eligible = eligibleAfter(before, assigned, change, circumstances)
-  const elected = elect(before, assigned, eligible, change, circumstances)
+  const offered = assignmentAfter(before, change, circumstances)
+  const eligible = eligibleAfter(before, offered, change, circumstances)
+  const elected = elect(before, offered, eligible, change, circumstances)
+  // A partial copy that is elected is in sync. That may complete the reassignment, and the replica that has returned
+  // empty then leaves at once. Otherwise the next unclean election would prefer it, and lose the new records too.
+  const isCopyElected = elected.isUnclean && offered.addingReplicas.includes(elected.leader)
+  const assigned = isCopyElected
+    ? assignmentAfter(before, { ...change, isr: [elected.leader] }, circumstances)
+    : offered
   const isElected = elected.leader !== before.leader
   const isAlone = isElected && (elected.isUnclean || eligible.includes(elected.leader))
 

@@ -82,7 +82,12 @@ describe('a partial copy', () => {
       brokerEpoch: play.epochOf(1),
       directories: [{ id: uuid(7002), topics }],
     })
-    expect(partition.state.leader).toBe(2)
+    expect(stateOf(partition)).toBe('2 of 2 in sync 2')
+
+    // The empty replica has left, so it cannot take over and undo what the new leader acknowledges.
+    model.setUp(1, true)
+    model.setUp(2, false)
+    expect(partition.state.leader).toBe(-1)
   })
 })
 
