@@ -18,5 +18,11 @@ export function isByName(headers: unknown): headers is HeaderValues {
 
 /** @internal */
 export function headerListOf(headers: HeaderValues): HeaderInput[] {
-  return Object.entries(headers).flatMap(([key, value]) => (value === undefined ? [] : { key, value }))
+  const list: HeaderInput[] = []
+  for (const [key, given] of Object.entries(headers)) {
+    if (!Array.isArray(given)) {
+      if (given !== undefined) list.push({ key, value: given as HeaderInput['value'] })
+    } else for (const value of given) if (value !== undefined) list.push({ key, value })
+  }
+  return list
 }

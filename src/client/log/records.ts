@@ -10,8 +10,10 @@ export interface HeaderInput {
   readonly value: Uint8Array | string | null
 }
 
-/** Headers by name. A header whose value is undefined is left out. */
-export type HeaderValues = Readonly<Record<string, Uint8Array | string | null | undefined>>
+/** Headers by name. A header whose value is undefined is left out, and an array gives a header for each element. */
+export type HeaderValues = Readonly<
+  Record<string, Uint8Array | string | null | undefined | readonly (Uint8Array | string | null | undefined)[]>
+>
 
 /** A record to append. Its bytes may be reused once the call has returned, or `appendMany` has settled. */
 export interface RecordInput<Value = Uint8Array | string> {

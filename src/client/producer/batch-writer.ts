@@ -169,6 +169,8 @@ function headersLength(headers: readonly HeaderInput[]): number {
     const { key, value } = header
     if (typeof key !== 'string') throw new TypeError("a header's key is a string")
     if (value === undefined) checkValueless('a header', header, HEADER_FIELDS)
+    else if (value !== null && typeof value !== 'string' && !isUint8Array(value))
+      throw new TypeError(`the value of the header ${key} is not a Uint8Array, a string or null`)
     const keyBytes = exactLength(header.keyBytes ?? key)
     const valueBytes = exactLength(value)
     length += varintLength(keyBytes) + keyBytes + varintLength(valueBytes) + Math.max(valueBytes, 0)

@@ -420,6 +420,16 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
       )
     })
 
+    test('sends a header with several values, and names one with a wrong value', async ({ expect }) => {
+      const { topic } = await fresh(0)
+      const { offset } = await topic.send({ value: 'v', headers: { route: ['a', 'b'], none: [] } })
+      const found = []
+      for await (const batch of topic.read(offset)) found.push(...batch)
+      expect(found[0]!.headers.map(({ key, value }) => `${key}=${value}`)).toEqual(['route=a', 'route=b'])
+      const wrong = async () => topic.send({ value: 'v', headers: { attempt: 3 as never } })
+      await expect(wrong()).rejects.toThrow('the value of the header attempt')
+    })
+
     test('refuses what it would not obey', async ({ expect }) => {
       const { log, name, member } = await fresh(0)
       const consumer = log.consume(member, () => {})

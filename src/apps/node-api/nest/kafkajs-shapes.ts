@@ -1,6 +1,7 @@
 // Nest's Kafka classes are written for kafkajs. This gives them its shapes of a message and of a producer, on a `Log`.
 import { isUtf8 } from 'node:buffer'
-import type { HeaderInput, LogRecord } from '../../../client/log/records.ts'
+import { headerListOf } from '../../../client/log/headers.ts'
+import type { HeaderValues, LogRecord } from '../../../client/log/records.ts'
 import type { Log } from '../log.ts'
 
 type Bytes = Uint8Array | string | null | undefined
@@ -9,7 +10,7 @@ type Bytes = Uint8Array | string | null | undefined
 export interface OutgoingMessage {
   readonly key?: Bytes
   readonly value?: Bytes
-  readonly headers?: Readonly<Record<string, Bytes | readonly Bytes[]>>
+  readonly headers?: HeaderValues
   readonly partition?: number
   readonly timestamp?: string
 }
@@ -67,10 +68,4 @@ export function producerOf(log: Log) {
   }
 
   return { send, sendBatch }
-}
-
-function headerListOf(headers: NonNullable<OutgoingMessage['headers']>): HeaderInput[] {
-  return Object.entries(headers).flatMap(([key, values]) =>
-    [values].flat().flatMap((value) => (value === undefined ? [] : { key, value })),
-  )
 }
