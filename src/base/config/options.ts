@@ -19,7 +19,8 @@ export function checkOptions(call: string, given: unknown, kinds: OptionKinds, m
     const expected = Object.hasOwn(kinds, name) ? kinds[name] : undefined
     if (expected === null) continue
     if (expected === undefined) {
-      const meant = new KnownNames(names).likelyMeant(name)
+      // Kafka's clients say `ssl`, which is nearer to `sasl` than to what they mean.
+      const meant = name === 'ssl' && names.includes('tls') ? 'tls' : new KnownNames(names).likelyMeant(name)
       if (meant === undefined && mayHaveOthers) continue
       const hint = meant === undefined ? `it has ${names.join(', ')}` : `did you mean ${meant}?`
       throw new TypeError(`${call} has no option ${name}: ${hint}`)

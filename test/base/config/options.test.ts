@@ -64,3 +64,7 @@ describe('a record without a value', () => {
     (given) => expect(() => checkRecord(given)).not.toThrow(),
   )
 })
+
+test('ssl is taken for tls, and not for sasl', () => {
+  expect(() => checkOptions('connect', { ssl: true }, { sasl: null, tls: null })).toThrow('did you mean tls?')
+})
