@@ -29,6 +29,8 @@ export function showGroup(context: ViewContext): void {
   const rebalances = element('section')
   const reset = button('Reset offsets', () => resetOffsets(name, topicsOf(samples), () => pollNow()), {
     hidden: !access.mayChange,
+    // The dialog lists the group's topics, which come with the first sample.
+    disabled: samples.timesMs.length === 0,
   })
   fill(
     main,
@@ -49,6 +51,7 @@ export function showGroup(context: ViewContext): void {
     })
     if (signal.aborted) return
     samples.add(group)
+    reset.disabled = false
     const behind = group.lag === null ? `lag ${UNKNOWN}` : `${plural(group.lag, 'record')} behind`
     const parts = [
       ...(group.isShareGroup ? ['Share group'] : []),
@@ -74,15 +77,18 @@ export function showGroup(context: ViewContext): void {
       format: rounded,
       lines: [{ name: 'records', valueAt: (sample) => samples.at(sample)?.lag ?? null }],
     })
+    // A partition that joins the sums would look like a burst of records.
+    const rateAt = (sample: number, countOf: (sample: GroupResponse) => number | null) =>
+      samples.at(sample)?.offsetCount === samples.at(sample - 1)?.offsetCount ? samples.rateAt(sample, countOf) : null
     rates.draw({
       title: 'Records',
       timesMs,
       format: (value) => `${rounded(value)}/s`,
       lines: [
-        { name: 'produced', valueAt: (sample) => samples.rateAt(sample, ({ written }) => written) },
+        { name: 'produced', valueAt: (sample) => rateAt(sample, ({ written }) => written) },
         {
           name: group.isShareGroup ? 'settled' : 'committed',
-          valueAt: (sample) => samples.rateAt(sample, ({ committed }) => committed),
+          valueAt: (sample) => rateAt(sample, ({ committed }) => committed),
         },
       ],
     })
