@@ -41,6 +41,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['test/verify/client-package.ts', ({ heading }) => heading === 'The client alone'],
   ['test/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
   ['test/docs/sessions.test.ts', ({ heading }) => heading === 'Restore a deleted topic'],
+  ['test/docs/sessions.test.ts', ({ page, heading }) => /mirroring/.test(page) && heading === 'Try it on one machine'],
   ['test/multi-node/added-node.test.ts', ({ heading }) => OF_FOUR_NODES.includes(heading)],
   ['test/features/tier/drill.test.ts', ({ page }) => page === 'docs/restore.md'],
   ['test/multi-node/unasked-moves.test.ts', ({ page }) => page === 'docs/balancing.md'],

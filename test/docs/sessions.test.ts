@@ -216,6 +216,13 @@ test.concurrent('replicas move between disks, and a disk is emptied and replaced
   expect(await play('Replace a disk')).toMatch(/formatted \S+second/)
 })
 
+test.concurrent('one broker mirrors another', async () => {
+  const { terminal } = await session('docs/mirroring.md')
+  const block = [...pending].find(({ page }) => page === 'docs/mirroring.md')!
+  terminal.expectOutput(block.lines.at(-1)!, await terminal.type(...block.lines), block.output)
+  pending.delete(block)
+})
+
 test.runIf(hasTools)('no block is left that nothing has run', () => {
   expect([...pending]).toEqual([])
 })

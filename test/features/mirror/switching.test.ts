@@ -322,3 +322,22 @@ test('the lag of a paused topic is unknown, and a failover warns of the pause', 
   expect((await west.ok('mirror status')).join()).toContain('lag unknown records')
   expect((await west.ok('mirror failover east')).join()).toMatch(/warning: these were paused.*: orders/)
 })
+
+test('a start refuses flags that this cluster cannot follow, and a switch says why it has nothing to do', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  const said = async (line: string) => (await west.run(line)).join('\n')
+  for (const more of ['', ' --dry-run']) {
+    expect(await said(`mirror start east --topics orders --acls --replication-factor 3${more}`)).toMatch(
+      /^exit 1.*nothing was changed.*--replication-factor is 3.*leave out --acls/s,
+    )
+  }
+  expect(await said('mirror failover east')).toMatch('there is no mirror east')
+
+  await west.ok('mirror start east --topics orders')
+  expect(await said('mirror failover east')).toMatch(/^exit 1.*none has been copied/s)
+
+  await east.create('orders', {}, ['a'])
+  await west.untilRange('orders', 0, 1)
+  await east.broker.stop()
+  expect(await said('mirror promote east')).toMatch(/^exit 1.*east cannot be read.*millrace mirror failover east/s)
+})

@@ -83,7 +83,11 @@ async function requireNoObstacles(
   const isWholeMirror = options.topics === undefined
   const query = { names, topics: isWholeMirror ? link.topics : '' }
 
-  const firstSurvey = await operation.querySource('survey', query)
+  const firstSurvey = await operation.querySource('survey', query).catch((error: Error) => {
+    if (error.message.startsWith(`${source} cannot be read`))
+      error.message += `. If it is gone, \`millrace mirror failover ${source}\` gives up what has not been copied`
+    throw error
+  })
   await pause(QUIET_PERIOD_MS)
   requireExpectedSource(view, source, firstSurvey.clusterId)
 

@@ -13,7 +13,11 @@ import type { Result } from '../../../apps/cli/remote.ts'
 import { shownText } from '../../../apps/cli/table.ts'
 import { InputError } from '../../../apps/cli/terminal.ts'
 import { groupBy } from '../../../base/lib/group-by.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { allAcls } from '../../../client/admin/acls.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
+import { hasCode } from '../../../client/client.ts'
+import { describeBrokers } from '../../../client/routing/brokers.ts'
 import { someOf } from '../../../services/transfer/report.ts'
 import { LACKING_CONTROLLER, type MirrorView, queryMirrors, type ViewedTopic } from '../admin/mirrors.ts'
 import { changeOf, deletedTopicsOf, type Phase, type SourceSurvey } from '../model/mirror.ts'
@@ -78,6 +82,7 @@ async function planStart(operation: StartOperation): Promise<StartPlan> {
 
   const link = linkWithOptions(source, operation.findLink(view), options)
   if (link.topics === '') throw new InputError("a new mirror needs --topics, such as --topics '.*' for all")
+  await requireFeasibleOptions(operation)
 
   const deletedNames = [...deletedTopicsOf(view, source)].filter(matcherOf(link.topics))
   const revivesDeletedNames = options.again || (await isRestartAfterTrial(operation, view, deletedNames))
@@ -103,6 +108,24 @@ async function planStart(operation: StartOperation): Promise<StartPlan> {
     revivedNames,
     adoptableTopics,
   }
+}
+
+/** Throws if this cluster cannot do what a flag asks. The flag would otherwise be stored, and fail later starts. */
+function requireFeasibleOptions(operation: StartOperation): Promise<void> {
+  const { acls, replicationFactor = 1 } = operation.options
+  return operation.withCluster(async ({ client }) => {
+    const reasons: string[] = []
+    const { length: brokerCount } = (await describeBrokers(client)).brokers
+    if (replicationFactor > brokerCount)
+      reasons.push(`--replication-factor is ${replicationFactor}, but the number of brokers here is ${brokerCount}`)
+
+    // The mirror copies ACLs with the nodes' rights, so it does not matter if the operator may not read them.
+    const lacksAcls = (error: unknown) => hasCode(error, ErrorCode.SecurityDisabled)
+    if (acls && (await allAcls(client).then(() => false, lacksAcls)))
+      reasons.push('this cluster has no authorizer, so it cannot take ACLs: leave out --acls')
+
+    if (reasons.length > 0) throw refusal(['nothing was changed', ...reasons])
+  })
 }
 
 /** A new topic and a resumed one will be `mirroring`. Every other topic keeps its phase. */

@@ -34,6 +34,9 @@ export function selectTopicsToSwitch(operation: MirrorOperation, view: MirrorVie
   }
 
   const topics = operation.selectTopics(view, [...FOLLOWING_PHASES, ...STOPPING_PHASES])
-  if (topics.length === 0) throw new InputError(`no such topic mirrors ${operation.source}: all are writable`)
-  return topics
+  if (topics.length > 0) return topics
+
+  const hasNone = operation.selectTopics(view).length === 0
+  const reason = hasNone ? 'none has been copied, and `millrace mirror status` may say why' : 'all are writable'
+  throw new InputError(`no such topic mirrors ${operation.source}: ${reason}`)
 }
