@@ -48,9 +48,13 @@ function respond(watch, directory) {
   const { id, withHeap } = JSON.parse(readFileSync(join(directory, 'request'), 'utf8'))
   const result = { stallMs: watch.takeStallMs(), heapBytes: withHeap ? heapBytes() : 0 }
   watch.takeStallMs()
-  const path = join(directory, `result-${id}-${threadId}`)
+  const path = join(directory, `result-${id}-${isMainThread ? 'control' : roleOf(process.argv[1])}-${threadId}`)
   writeFileSync(`${path}.part`, JSON.stringify(result))
   renameSync(`${path}.part`, path)
+}
+
+function roleOf(program = '') {
+  return program.includes('shard-worker') ? 'shard' : 'other'
 }
 
 const directory = process.env.MILLRACE_WATCH

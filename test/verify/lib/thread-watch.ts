@@ -1,5 +1,5 @@
 // Reads the stalls and heaps of a broker's threads from outside, through thread-probe.mjs.
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeProcess } from '../../kit/node-process.ts'
 import { until } from '../../kit/until.ts'
@@ -34,8 +34,10 @@ export async function readThreads(
   writeFileSync(join(directory, 'request.part'), JSON.stringify({ id, withHeap }))
   renameSync(join(directory, 'request.part'), join(directory, 'request'))
   broker.signal('SIGUSR2')
-  // The shards are the first workers, so they have the lowest thread ids.
-  const paths = Array.from({ length: 1 + shards }, (_, thread) => join(directory, `result-${id}-${thread}`))
-  await until(() => paths.every(existsSync), TIMEOUT_MS, paths.join(', '))
-  return paths.map((path) => JSON.parse(readFileSync(path, 'utf8')))
+  // Another worker may begin before a shard, so the thread ids give only the order.
+  const pattern = new RegExp(`^result-${id}-(control|shard)-\\d+$`)
+  const list = () => readdirSync(directory).filter((name) => pattern.test(name))
+  await until(() => list().length >= 1 + shards, TIMEOUT_MS, `${1 + shards} results of reading ${id} in ${directory}`)
+  const names = list().sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+  return names.slice(0, 1 + shards).map((name) => JSON.parse(readFileSync(join(directory, name), 'utf8')))
 }
