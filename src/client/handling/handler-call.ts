@@ -12,7 +12,8 @@
 //   `release` and `reject` only put a record off. `finish` still counts, but passes no such record.
 import { realClock } from '../../base/lib/real-env.ts'
 import { NO_OFFSET } from '../../base/model/ids.ts'
-import { DependencyError, EngineClosedError, RegistryUnavailableError, UndecodableError } from '../log/errors.ts'
+import { EngineClosedError, UndecodableError } from '../log/errors.ts'
+import { isOutage } from './outage.ts'
 import type { Ending } from './outcome.ts'
 import { timeoutError } from './time-limit.ts'
 import { type SpareSignals, WatchedSignal } from './watched-signal.ts'
@@ -250,7 +251,7 @@ export class HandlerCall {
   #endOf(thrown: Thrown | null): Ending['end'] {
     if (this.#hasTimedOut) return 'timed out'
     if (thrown === null) return 'returned'
-    if (DependencyError.isOne(thrown.error) || thrown.error instanceof RegistryUnavailableError) return 'outage'
+    if (isOutage(thrown.error)) return 'outage'
     return thrown.error instanceof UndecodableError ? 'undecodable' : 'threw'
   }
 

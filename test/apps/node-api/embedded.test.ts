@@ -1,11 +1,12 @@
 // These tests cover the engine alone: listeners, forwarding, and several processes that log to one directory.
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { AUTHORIZER_SETTINGS } from '../../kit/certificates.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { killNodes, NodeProcess } from '../../kit/node-process.ts'
 import { freePort } from '../../kit/ports.ts'
 import { hasProgram, runToEnd } from '../../kit/run.ts'
 import { until } from '../../kit/until.ts'
+import { millrace } from '../cli/millrace.ts'
 import { connect, Engine, fill, upTo, valuesIn } from './package.ts'
 
 const directory = temporaryDirectory('embedded')
@@ -42,6 +43,46 @@ test('ACLs bind the clients of its listeners, and not its owner', async () => {
   await expect(stranger.topic('private')).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED')
   await Promise.all([stranger.close(), engine.close()])
 })
+
+test.each([
+  ['--transactional-id invoicing', 'All'],
+  ['--topic invoices', 'Write'],
+  ['--topic invoices', 'All'],
+])(
+  'a handler that is denied %s for %s uses no attempt, and goes on once it has the right',
+  async (resource, operation) => {
+    const open = {
+      ...settings,
+      ...AUTHORIZER_SETTINGS,
+      'allow.everyone.if.no.acl.found': true,
+      'millrace.audit.log': 'off',
+    }
+    const engine = await Engine.open({ memory: true, listeners, settings: open })
+    onTestFinished(() => engine.close())
+    await fill(await engine.topic('orders'), 1)
+    const invoices = await engine.topic('invoices')
+    const run = async (line: string) => expect(await millrace(line, engine.bootstrap!)).toContain('exit 0')
+    const deny = `--deny --principal User:* ${resource} --operation ${operation}`
+    await run(`acl add --principal User:* ${resource} --operation All`)
+    await run(`acl add ${deny}`)
+
+    const log = await connect({ bootstrap: engine.bootstrap!, onNotice() {} })
+    const attempts: number[] = []
+    const consumer = log.consume({ group: 'invoicing', topics: ['orders'], maxAttempts: 1 }, async (order) => {
+      attempts.push(order.deliveryCount)
+      await log.transaction('invoicing', (tx) => {
+        tx.send('invoices', { value: order.value })
+        tx.consumed(order)
+      })
+    })
+    await until(() => attempts.length >= 2 || consumer.stats().givenUp > 0)
+    expect(attempts.slice(0, 2)).toEqual([1, 1])
+
+    await run(`acl remove ${deny}`)
+    await expect.poll(() => valuesIn(invoices)).toEqual(['0'])
+    await log.close()
+  },
+)
 
 test('values are encoded and decoded by their schema', async () => {
   const engine = await Engine.open({

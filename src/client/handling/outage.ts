@@ -1,0 +1,17 @@
+// Tells the errors of a handler that say nothing about its record, and so use no attempt. Pure.
+import { isDenial } from '../admin/health/rights.ts'
+import { RefusedError } from '../client.ts'
+import { DependencyError, EngineError, RegistryUnavailableError } from '../log/errors.ts'
+
+export function isOutage(error: unknown): boolean {
+  return DependencyError.isOne(error) || error instanceof RegistryUnavailableError || lacksRight(error)
+}
+
+/**
+ * A missing ACL fails every record alike until an operator adds it. Only this client's own errors are followed to their
+ * causes, so a handler that wraps the denial in an error of its own uses an attempt.
+ */
+function lacksRight(error: unknown): boolean {
+  if (error instanceof RefusedError) return isDenial(error.code)
+  return error instanceof EngineError && lacksRight(error.cause)
+}
