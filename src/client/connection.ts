@@ -5,6 +5,7 @@
 import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { realClock } from '../base/lib/real-env.ts'
+import { produceApi } from '../base/wire/generated/00-produce.ts'
 import type { Reader } from '../base/wire/reader.ts'
 import { Frames, requestPieces, responseReader, type WriteBody } from './frames.ts'
 import { type ClientSecurity, PLAINTEXT } from './security.ts'
@@ -225,6 +226,8 @@ export class Connection {
    */
   #likelyCause(): string {
     const { tls, login } = this.#security
+    // A broker whose lease has ended hangs up on producers, so that they look for another leader.
+    if (this.#inFlight[0]?.apiKey === produceApi.key) return '; it may have stopped, or have lost its controllers'
     if (this.#inFlight.length === 0 || this.#responseCount > 1) return ''
     if (this.#responseCount === 0) {
       return tls === null
