@@ -40,6 +40,7 @@ test('schemas are registered, checked, listed, shown and deleted', async () => {
     's: version 1, id 2',
   ])
   expect(await run('schema check s:1 -', numbered(1))).toEqual(['exit 0', 's: compatible'])
+  expect(await run('schema check typo -', numbered(1))).toContainEqual(expect.stringMatching(/typo has no versions/))
   expect(await run('schema check s - --type avro', '"int"')).toEqual([
     'exit 1',
     '! millrace: s: incompatible',

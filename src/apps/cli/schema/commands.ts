@@ -20,6 +20,7 @@ import { readSchemaFile } from './schema-file.ts'
 
 /** The subject, or the version, is soft-deleted already. */
 const SOFT_DELETED = [40404, 40406]
+const SUBJECT_NOT_FOUND = 40401
 const VERSIONS_PER_PAGE = 50_000
 
 interface Options extends RegistryOptions {
@@ -134,11 +135,19 @@ async function check(call: Call): Promise<Result> {
     call,
     route,
   )
+  // Any first version is compatible, so a mistyped subject would pass in silence.
+  const isNew = isCompatible && version === undefined && !(await hasVersions(call, path))
   return {
     json: { subject, isCompatible, messages },
+    warnings: isNew ? [`${subject} has no versions, so nothing was compared`] : [],
     text: isCompatible ? `${subject}: compatible` : '',
     errors: isCompatible ? [] : [`${subject}: incompatible`, ...messages.map(safeLines)],
   }
+}
+
+async function hasVersions({ registry }: Call, subjectPath: string): Promise<boolean> {
+  const isKnown = (error: unknown) => !(error instanceof RegistryRefusal && error.code === SUBJECT_NOT_FOUND)
+  return registry.request('GET', `${subjectPath}/versions`).then(() => true, isKnown)
 }
 
 async function offer<Response>({ registry, words, options, terminal }: Call, path: string): Promise<Response> {
