@@ -68,7 +68,7 @@ export class BatchWriter {
     const { key, value, headers, timestamp } = record
     const header = this.#header
     if (timestamp !== undefined && !Number.isSafeInteger(timestamp)) {
-      throw new TypeError('a timestamp is a whole number of milliseconds')
+      throw new TypeError('a timestamp is a whole number of milliseconds, and no string or Date')
     }
     const timestampMs = timestamp ?? this.nowMs
     const headersBytes = headers === undefined || headers?.length === 0 ? 1 : headersLength(headers)

@@ -36,7 +36,8 @@ export function selectTopicsToSwitch(operation: MirrorOperation, view: MirrorVie
   const topics = operation.selectTopics(view, [...FOLLOWING_PHASES, ...STOPPING_PHASES])
   if (topics.length > 0) return topics
 
+  const which = operation.options.topics === undefined ? 'all' : 'all that match'
   const hasNone = operation.selectTopics(view).length === 0
-  const reason = hasNone ? 'none has been copied, and `millrace mirror status` may say why' : 'all are writable'
+  const reason = hasNone ? 'none has been copied, and `millrace mirror status` may say why' : `${which} are writable`
   throw new InputError(`no such topic mirrors ${operation.source}: ${reason}`)
 }
