@@ -1,4 +1,5 @@
 // The producer id and epochs that a sender's partitions use.
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import { initProducerId } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
 import type { Router } from '../routing/router.ts'
@@ -56,6 +57,13 @@ export async function initProducer(
 ): Promise<Producer> {
   const request = { transactionalId, transactionTimeoutMs, enable2Pc, keepPreparedTxn: false, ...current }
   const { errorCode, producerId, producerEpoch } = await broker.request(initProducerId, request)
-  throwIfError(errorCode)
+  throwIfError(errorCode, reasonOf(errorCode, transactionalId))
   return { producerId, producerEpoch }
+}
+
+/** The response has no message, and these codes point away from their causes. */
+function reasonOf(errorCode: number, transactionalId: string | null): string | null {
+  if (transactionalId !== null) return null
+  if (errorCode === ErrorCode.ClusterAuthorizationFailed) return 'the user may write to no topic'
+  return errorCode === ErrorCode.CoordinatorLoadInProgress ? 'the broker may have lost its controllers' : null
 }

@@ -84,7 +84,9 @@ export class AuditedAuthorizer implements Authorizer {
     }
     const deny = this.silent.denyOf(caller, operation, type, name)
     const command = deny === undefined ? commandToAllow(caller.principal, operation, type, name) : commandToRemove(deny)
-    const remedy = command === null ? '' : `. To ${deny === undefined ? 'allow it' : 'remove the deny'}: ${command}`
+    let remedy = command === null ? '' : `. To ${deny === undefined ? 'allow it' : 'remove the deny'}: ${command}`
+    // That right is asked for only if the user may write to no topic, and by itself it allows no record.
+    if (operation === Operation.IdempotentWrite) remedy = ". To allow it, grant Write on the producer's topic"
     this.#options.audit.denied(
       caller,
       { ...fields, rule: deny === undefined ? 'no allow' : formatAcl(deny) },

@@ -164,6 +164,12 @@ describe('the audit log', () => {
     })
   })
 
+  test('sends a producer that gets no id to its topic, and not to the cluster', () => {
+    const { lines, produce } = audited('changes', [])
+    produce.allows(alice, Operation.IdempotentWrite, Cluster, 'kafka-cluster')
+    expect(lines[0]!.msg).toMatch(/To allow it, grant Write on the producer's topic$/)
+  })
+
   test('names the deny, or says that nodes must be super users', () => {
     const denied = audited('changes', [aclOf('*', ALL_OPERATIONS, Topic, 'o', { ...deny, ...prefixed })])
     const early = audited('changes', [], false)
