@@ -10,6 +10,7 @@ import { LEAVING_AT_ONCE, LEAVING_FACTOR } from '../../../base/config/balance-de
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { unregisterBrokerApi } from '../../../base/wire/generated/64-unregister-broker.ts'
 import { balanceOf, setBrokerState } from '../../../client/admin/balance.ts'
+import { OBSERVER_SILENT_MS_MAX } from '../../../client/admin/health/judgement.ts'
 import { countReplicasOn } from '../../../client/admin/hidden.ts'
 import { type Client, hasCode, throwIfError } from '../../../client/client.ts'
 import type { Result } from '../remote.ts'
@@ -65,7 +66,11 @@ class Removal {
 
       const kept = await withBroker((client) => this.#takeVote(client))
       if (kept?.mayPass === false) return this.#result([kept.text])
-      if (kept === null && (await withBroker((client) => this.#unregisterIfStopped(client)))) return this.#result([])
+      if (kept === null && (await withBroker((client) => this.#unregisterIfStopped(client)))) {
+        // Until then `status` would take the node's last fetch for that of a controller without a vote.
+        await clock.sleep(OBSERVER_SILENT_MS_MAX)
+        return this.#result([])
+      }
       this.#prompt(kept?.text ?? `stop node ${node} now: nothing depends on it any more`)
       await clock.sleep(POLL_MS)
     }

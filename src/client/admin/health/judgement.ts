@@ -21,7 +21,7 @@ import { summaryOf, unhealthyTopics } from './unhealthy-partitions.ts'
 
 const TRANSACTIONS_NAMED_MAX = 10
 /** A live observer fetches several times within this. */
-const OBSERVER_SILENT_MS_MAX = 2000
+export const OBSERVER_SILENT_MS_MAX = 2000
 /** A user who only monitors should not need to read records, so this is advice and no problem. */
 const TRANSACTIONS_DENIED =
   'this user cannot check for hanging transactions: that needs Read on all topics and Describe on all transactional ids'
