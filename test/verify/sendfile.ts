@@ -6,8 +6,9 @@
 // least 95 % of the bytes must leave by sendfile, according to the broker's counters and to a trace of its system
 // calls, which must agree to the byte.
 //
-// Waiting: one fetch waits 30 seconds at the end of all partitions, on three shards. No thread of the broker may run
-// meanwhile, by the kernel's count of context switches, and the shards must need no more ticks than for a short wait.
+// Waiting: one fetch waits 30 seconds at the end of all partitions, on three shards. By the kernel's count of context
+// switches, no thread of the broker may run meanwhile, except that the control thread looks at the clock. The shards
+// must need no more ticks than for a short wait.
 // The switches are counted without V8's memory reducer, which collects garbage up to three times in a thread that has
 // become quiet. The ticks are counted with it.
 import { readdirSync, readFileSync } from 'node:fs'
@@ -30,11 +31,18 @@ const QUIET_MS = 200
 const SHORT_WAIT_MS = 500
 const LATE_MS_MAX = 100
 const EXTRA_TICKS_MAX = 2
+/** `TimeKeeper` looks at the clock this often. A look is one context switch, and more if it is preempted. */
+const CLOCK_LOOK_MS = 2000
+const SWITCHES_PER_LOOK_MAX = 3
 /**
- * These timers would wake threads whether or not a fetch waits: the gathering of partitions, and the first retention
- * check.
+ * These timers would wake threads whether or not a fetch waits: the gathering of partitions, the first retention
+ * check, and the deadline of a new connection's first request.
  */
-const WITHOUT_TIMERS = { 'millrace.shards.gather.ms': -1, 'log.initial.task.delay.ms': 600_000 }
+const WITHOUT_TIMERS = {
+  'millrace.shards.gather.ms': -1,
+  'log.initial.task.delay.ms': 600_000,
+  'millrace.first.request.timeout.ms': 600_000,
+}
 
 await verify('sendfile', {}, async ({ small }, report) => {
   requirePrograms('kcat', 'strace')
@@ -81,7 +89,11 @@ async function checkWaiting(waitMs: number, { directory, check }: Report): Promi
     long.lateMs >= 0 && long.lateMs < LATE_MS_MAX,
     `a fetch of ${waitMs} ms returns ${long.lateMs.toFixed(1)} ms late`,
   )
-  const woken = [...quiet.after].flatMap(([thread, count]) => (count === quiet.before.get(thread) ? [] : [thread]))
+  const lookSwitchesMax = SWITCHES_PER_LOOK_MAX * Math.ceil((waitMs - 2 * SETTLE_MS) / CLOCK_LOOK_MS)
+  const woken = [...quiet.after].flatMap(([thread, count]) => {
+    const switchesMax = thread.endsWith(`/${quiet.pid}`) ? lookSwitchesMax : 0
+    return count - (quiet.before.get(thread) ?? 0) > switchesMax ? [thread] : []
+  })
   check(
     [...quiet.before.values()].some((count) => count > 0) && woken.length === 0,
     `${woken.length} of ${quiet.after.size} threads ran during ${waitMs - 2 * SETTLE_MS} ms of waiting ${woken}`.trim(),
@@ -113,7 +125,7 @@ async function waitingFetch(directory: string, maxWaitMs: number, nodeArguments:
   if (partitions.some(({ errorCode, bytes }) => errorCode !== 0 || bytes.length > 0))
     throw new Error('an idle fetch got records or an error')
   await broker.stop()
-  return { lateMs, before, after, ticks: broker.counters.shards.map(({ ticks }) => ticks!) }
+  return { pid: broker.pid, lateMs, before, after, ticks: broker.counters.shards.map(({ ticks }) => ticks!) }
 }
 
 /** Returns the number of context switches of each thread, by `name/id`. */
