@@ -98,7 +98,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'committed-before-its-intent': {
     breaks: LOSES_SYNCED,
-    hint: 582_492_746,
+    hint: 639_543_544,
     install: () =>
       around(OnceWrite.prototype, 'onSegmentsSynced', (original, write) => {
         write.onIntentDurable()
@@ -122,7 +122,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'intent-trusted-across-a-checkpoint': {
     breaks: LOSES_SYNCED,
-    hint: 697_315_926,
+    hint: 639_543_582,
     install: () => replaceMethod(RowChanges.prototype, 'snapshotCount', () => () => 0),
   },
   'written-once-before-its-row': {
@@ -142,7 +142,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
-    hint: 582_492_774,
+    hint: 639_543_571,
     install: () => {
       let writeEnd = 0
       return together(
@@ -171,7 +171,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'direct-before-its-row': {
     breaks: /is not at \d+, but undefined/,
-    hint: 582_492_777,
+    hint: 639_543_522,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
@@ -217,7 +217,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'batches-left-for-readers-taken-for-new': {
     breaks: /is found damaged|ends at \d+, but was synced to/,
-    hint: 582_492_743,
+    hint: 639_543_519,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -266,7 +266,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'moved-log-left-in-the-old-journal': {
     breaks: LOSES_SYNCED,
-    hint: 123,
+    hint: 639_544_079,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
