@@ -1,5 +1,6 @@
 // Opening a log after a crash: truncations are durable, and segments after a gap are not trusted.
 import { expect, test } from 'vitest'
+import { topicSettings } from '../../../src/base/config/topic-configs.ts'
 import { loadNative } from '../../../src/base/native/load.ts'
 import type { PartitionCheckpoint } from '../../../src/storage/journal/checkpoint-row.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
@@ -160,4 +161,16 @@ test('a log continues at the base offset of its only segment, even if nothing in
   disk.setBytes(pathOf(40), new Uint8Array(100).fill(7))
   expect(await recover(disk)).toMatchObject({ logStartOffset: 40, endOffset: 40 })
   expect(await recover(disk.afterPowerCut(seededRandom(1)))).toMatchObject({ logStartOffset: 40, endOffset: 40 })
+})
+
+test.each([
+  [true, undefined],
+  [false, true],
+])('half a batch after a gap is an unfinished write if the log is sparse: %s', async (isSparse, isShort) => {
+  const disk = await diskWith([0, 1])
+  const half = batchOf(['v'.repeat(200)], { baseOffset: 9 }).subarray(0, 130)
+  disk.setBytes(pathOf(0), Buffer.concat([disk.bytesOf(pathOf(0)), half]))
+  const config = topicSettings(new Map([['millrace.durability', 'os']]), () => undefined)
+  const { endOffset, damage } = await recover(disk, { config, isSparse, lastStop: 'kill' })
+  expect([endOffset, damage?.isShort]).toEqual([2, isShort])
 })

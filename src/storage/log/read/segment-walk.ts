@@ -232,7 +232,7 @@ async function reportDiscarded(options: WalkOptions, walked: Walked, path: strin
     const size = await file.size()
     // Under an intent the batch may also be an acknowledged one with a damaged length.
     const hasIntent = options.committedEndMax !== undefined
-    const isHarmless = hasIntent ? size === position : await isUnfinished(options, file, position, walked.endOffset)
+    const isHarmless = hasIntent ? size === position : await isUnfinished(options, walked, file, position)
     if (!isHarmless) await options.onDiscarded(path, position, size - position)
   } finally {
     await file.close()
@@ -243,19 +243,14 @@ async function reportDiscarded(options: WalkOptions, walked: Walked, path: strin
  * Whether the file ends with the beginning of a write, which a killed process may leave, and which nobody was told
  * about.
  */
-async function isUnfinished(
-  { crc32c }: WalkOptions,
-  file: DiskFile,
-  position: number,
-  offset: number,
-): Promise<boolean> {
+async function isUnfinished(options: WalkOptions, walked: Walked, file: DiskFile, position: number): Promise<boolean> {
   const header = new Uint8Array(BATCH_HEADER_BYTES)
   if ((await readAround(file, header, position)) < BATCH_HEADER_BYTES) return true
   const view = new DataView(header.buffer)
   const size = await file.size()
-  if (batchBaseOffset(view, 0) !== offset || batchBytes(view, 0) <= size - position) return false
+  if (!canFollow(options, walked, batchBaseOffset(view, 0)) || batchBytes(view, 0) <= size - position) return false
   // No CRC covers the length, so a whole batch may only claim to be longer.
-  return !(await hasRightCrc(file, { from: position, to: size }, batchCrc(view, 0), crc32c))
+  return !(await hasRightCrc(file, { from: position, to: size }, batchCrc(view, 0), options.crc32c))
 }
 
 /**
@@ -345,7 +340,7 @@ async function salvageRest(
   )
 
   const hasBadEnd = options.badBatch === 'damage' && nextBase === undefined && walked.endOffset < limitOf(options)
-  if (hasBadEnd && !(await isUnfinished(options, file, intactBytes, walked.endOffset)))
+  if (hasBadEnd && !(await isUnfinished(options, walked, file, intactBytes)))
     damage.apply({ type: 'end-in-doubt', requiredEnd: UNKNOWN_END })
   if (walked.endOffset === from) return false
 
