@@ -48,7 +48,7 @@ await verify('container-files', {}, async (_, { directory, check }) => {
       `mount --bind ${directory}/hosts /etc/hosts`,
       `ulimit -n ${shared.ulimits.nofile} 2>/dev/null`,
       `cd ${directory}/${name}`,
-      `exec setpriv --reuid=${USER} --regid=${USER} --clear-groups --no-new-privs env -i PATH=${directory}:/usr/bin:/bin "$@"`,
+      `exec setpriv --reuid=${USER} --regid=${USER} --clear-groups --no-new-privs --pdeathsig keep env -i PATH=${directory}:/usr/bin:/bin "$@"`,
     ]
     return [
       ...network.launch(names.indexOf(name) + 1).tracer,
