@@ -3,6 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { indentedJson } from '../../../base/model/json-indent.ts'
 import type { Reference } from '../../../services/registry/format/schema.ts'
 import { ANY_CONTEXT, qualified } from '../../../services/registry/state/contexts.ts'
+import { Code } from '../../../services/registry/state/errors.ts'
 import type { Version } from '../../../services/registry/state/records.ts'
 import { parseOffset } from '../arguments.ts'
 import { printResult, type Result, remote, reportingErrors } from '../remote.ts'
@@ -20,7 +21,6 @@ import { readSchemaFile } from './schema-file.ts'
 
 /** The subject, or the version, is soft-deleted already. */
 const SOFT_DELETED = [40404, 40406]
-const SUBJECT_NOT_FOUND = 40401
 const VERSIONS_PER_PAGE = 50_000
 
 interface Options extends RegistryOptions {
@@ -146,7 +146,7 @@ async function check(call: Call): Promise<Result> {
 }
 
 async function hasVersions({ registry }: Call, subjectPath: string): Promise<boolean> {
-  const isKnown = (error: unknown) => !(error instanceof RegistryRefusal && error.code === SUBJECT_NOT_FOUND)
+  const isKnown = (error: unknown) => !(error instanceof RegistryRefusal && error.code === Code.NoSubject)
   return registry.request('GET', `${subjectPath}/versions`).then(() => true, isKnown)
 }
 
