@@ -271,14 +271,6 @@ export class ControllerPair {
    * Kafka's controller lets a broker with several log directories choose one (KIP-858), whereas millrace's chooses for
    * it.
    */
-  /** Only our record of an unclean election repeats that the partition is recovering. */
-  #withRecoveryState(record: AnyMetadataRecord): AnyMetadataRecord {
-    if (record.type !== 'PartitionChangeRecord' || record.leader < 0) return record
-    const after = this.#theirs.topics.byId(record.topicId)?.partitions[record.partitionId]
-    const isImplied = after?.leaderRecoveryState === RECOVERING && record.leaderRecoveryState === -1
-    return isImplied ? { ...record, leaderRecoveryState: RECOVERING } : record
-  }
-
   #textOf(given: AnyMetadataRecord): string {
     const record = this.#withRecoveryState(given)
     if (!('directories' in record) || record.directories === null) return canonical(record)
@@ -288,6 +280,14 @@ export class ControllerPair {
       return logDirs.length > 1 && (directory === UNASSIGNED || logDirs.includes(directory)) ? 'any' : directory
     })
     return canonical({ ...record, directories })
+  }
+
+  /** Only our record of an unclean election repeats that the partition is recovering. */
+  #withRecoveryState(record: AnyMetadataRecord): AnyMetadataRecord {
+    if (record.type !== 'PartitionChangeRecord' || record.leader < 0) return record
+    const after = this.#theirs.topics.byId(record.topicId)?.partitions[record.partitionId]
+    const isImplied = after?.leaderRecoveryState === RECOVERING && record.leaderRecoveryState === -1
+    return isImplied ? { ...record, leaderRecoveryState: RECOVERING } : record
   }
 
   #applyTheirs(records: Records): void {
