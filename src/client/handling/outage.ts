@@ -8,8 +8,8 @@ export function isOutage(error: unknown): boolean {
 }
 
 /**
- * A missing ACL fails every record alike until an operator adds it. Only this client's own errors are followed to their
- * causes, so a handler that wraps the denial in an error of its own uses an attempt.
+ * A missing ACL usually fails every record alike until an operator adds it. Only this client's own errors are followed
+ * to their causes. So a handler whose records choose the topic can wrap the denial in an error, which uses an attempt.
  */
 function lacksRight(error: unknown): boolean {
   if (error instanceof RefusedError) return isDenial(error.code)
