@@ -278,7 +278,7 @@ const KAFKA_DEFINITIONS = {
   },
   'group.consumer.regex.refresh.interval.ms': {
     documentation:
-      'How often a subscription by regular expression is checked against the ACLs again. New topics are found at once.',
+      'How often a subscription by regular expression is checked against the ACLs again. New topics do not wait for it.',
   },
   'group.streams.session.timeout.ms': {
     documentation: 'A member of a streams group (KIP-1071) is removed if it sends no heartbeat for this long.',

@@ -137,6 +137,37 @@ test('a regular expression matches whole names that the caller may describe, and
   expect([a.partitions, recordTypes(bench, from).slice(0, 3)]).toEqual([[], [5, -16, 3]])
 })
 
+test('an expression with many topics takes those that are created in a row together, and delays no other', () => {
+  const bench = benchWith()
+  const create = (name: string) => {
+    bench.topicIds.set(name, `${name.padEnd(21, '_')}A`)
+    bench.partitionCounts.set(name, 1)
+  }
+  for (let i = 0; i < 4000; i++) create(`t${i}`)
+  const wide = new Consumer(bench, 'a', { subscribedTopicNames: [], subscribedTopicRegex: 't.*' })
+  const narrow = new Consumer(bench, 'b', { subscribedTopicNames: [], subscribedTopicRegex: 'u.*' })
+  for (let ms = 0; ms < 500; ms++) bench.pass(1)
+  const from = bench.log.length
+
+  for (let i = 0; i < 100; i++) {
+    create(`t-new${i}`)
+    bench.topicsGrown(ORDERS)
+    bench.pass(1)
+  }
+  const resolutions = recordTypes(bench, from).filter((type) => type === 16)
+  expect(resolutions).toHaveLength(1)
+
+  create('u')
+  bench.topicsGrown(ORDERS)
+  for (let ms = 0; ms < 20; ms++) bench.pass(1)
+  settle(wide, narrow)
+  expect([narrow.partitions.length, wide.partitions.length < 4100]).toEqual([1, true])
+
+  for (let ms = 0; ms < 200; ms++) bench.pass(1)
+  settle(wide)
+  expect(wide.partitions).toHaveLength(4100)
+})
+
 test('a member that drops its regular expression begins an epoch, in which others get its partitions (KAFKA-19891)', () => {
   const bench = benchWith()
   const byRegex = { subscribedTopicNames: [], subscribedTopicRegex: 'orders.*' }

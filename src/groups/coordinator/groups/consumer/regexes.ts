@@ -19,6 +19,13 @@ import type { Membership } from './membership.ts'
 const REGEX_CHARACTERS_MAX = 4000
 /** The work of a slice: characters of names, times the size of the compiled pattern. */
 const SLICE_WORK = 40_000
+/**
+ * A new result is hashed and stored whole, in one turn, which takes about 5 µs for each topic. A rest of ten times that
+ * leaves the shard to others while topics are created in a row.
+ */
+const REST_MS_PER_TOPIC = 0.05
+/** Apache Kafka waits this long between any two resolutions of a group. */
+const REST_MS_MAX = 10_000
 
 interface Subscriber {
   caller: Caller
@@ -26,6 +33,8 @@ interface Subscriber {
   /** The count of changes to topics when the last resolution began, or -1 if none has. */
   topicsVersion: number
   resolvedMs: number
+  /** Its job gets no slice before this time. */
+  restsUntilMs: number
 }
 
 interface Job {
@@ -51,7 +60,7 @@ export class Regexes {
   readonly #subscribers = new WeakMap<ConsumerGroup, Map<string, Subscriber>>()
   /** A subscriber has one job at most. They are in the order of their turns. */
   readonly #jobs = new Map<Subscriber, Job>()
-  readonly #timer = new Timer(() => this.#runSlice())
+  readonly #timer = new Timer(() => this.#onTimer())
   #topicsVersion = 0
 
   constructor(turn: Turn, groups: Groups, membership: Membership, options: GroupMachineOptions) {
@@ -66,7 +75,7 @@ export class Regexes {
     const regex = subscription.subscribedTopicRegex
     if (!regex) return false
     const subscribers = this.#subscribers.get(group) ?? new Map<string, Subscriber>()
-    const subscriber = subscribers.get(regex) ?? { caller, hasSeveralUsers: false, topicsVersion: -1, resolvedMs: 0 }
+    const subscriber = subscribers.get(regex) ?? newSubscriber(caller)
     if (!subscribers.has(regex)) {
       for (const known of subscribers.keys()) if (!group.regexes.has(known)) subscribers.delete(known)
       this.#subscribers.set(group, subscribers.set(regex, subscriber))
@@ -97,10 +106,20 @@ export class Regexes {
     this.#turn.schedule(this.#timer, 0)
   }
 
-  #runSlice(): void {
+  #onTimer(): void {
+    const { nowMs } = this.#turn
+    let nextMs = Number.POSITIVE_INFINITY
+    for (const [{ restsUntilMs }, job] of this.#jobs) {
+      nextMs = Math.min(nextMs, restsUntilMs)
+      if (restsUntilMs > nowMs) continue
+      this.#runSlice(job)
+      break
+    }
+    if (this.#jobs.size > 0) this.#turn.schedule(this.#timer, Math.max(1, nextMs - nowMs))
+  }
+
+  #runSlice(job: Job): void {
     const { topics } = this.#options
-    const [job] = this.#jobs.values()
-    if (job === undefined) return
     const { group, regex, subscriber, matched } = job
     this.#jobs.delete(subscriber)
     if (this.#groups.find(group.id) === group && group.regexes.has(regex)) {
@@ -122,12 +141,12 @@ export class Regexes {
       if (!isDone) this.#jobs.set(subscriber, job)
       else this.#finish(job, pattern === null ? (group.resolved.get(regex)?.topics ?? []) : matched)
     }
-    if (this.#jobs.size > 0) this.#turn.schedule(this.#timer, 1)
   }
 
   /** After a failure, the next heartbeat begins anew. */
   #finish({ group, regex, subscriber, cause }: Job, matched: readonly string[]): void {
     subscriber.resolvedMs = this.#turn.nowMs
+    subscriber.restsUntilMs = this.#turn.nowMs + Math.min(REST_MS_MAX, Math.floor(matched.length * REST_MS_PER_TOPIC))
     const topics = [...new Set(matched)].sort()
     const old = group.resolved.get(regex)
     const isSame = isSameValue([...(old?.topics ?? [])].sort(), topics)
@@ -140,6 +159,10 @@ export class Regexes {
     edit.advanceEpoch()
     if (this.#membership.commit(edit, heldBytes) !== ErrorCode.None) subscriber.topicsVersion = -1
   }
+}
+
+function newSubscriber(caller: Caller): Subscriber {
+  return { caller, hasSeveralUsers: false, topicsVersion: -1, resolvedMs: 0, restsUntilMs: 0 }
 }
 
 const MATCHES_CHANGED: Cause = {
