@@ -330,3 +330,14 @@ test('the assignor gives each partition its share of the members, evenly, and mo
     expect(assign()).toEqual(targets)
   }
 })
+
+test('a group initializes many partitions with few calls at a time, and a failed one holds back no other', () => {
+  const bench = benchWith()
+  bench.partitionCounts.set('orders', 1000)
+  beat(bench, 'a', 0)
+  const rounds = []
+  while (bench.shareCalls.length > 0)
+    rounds.push(bench.completeShareCalls(({ partition }) => (partition === 3 ? CoordinatorNotAvailable : 0)).length)
+  expect(rounds).toEqual([256, 256, 256, 232])
+  expect(told(beat(bench, 'a', 2))[1]).toHaveLength(999)
+})

@@ -38,6 +38,11 @@ import {
 const FIRST_RETRY_MS = 250
 /** The first fetch chooses the start, by `share.auto.offset.reset`. */
 const NO_START = -1
+/**
+ * Each call copies and hashes the group id, which may have 32 kB. This many take less than a tenth of a second then, and
+ * still fill the share coordinators' batches.
+ */
+const OPEN_CALLS_MAX = 256
 
 /** A task calls `done` once. */
 type Task = (done: () => void) => void
@@ -182,16 +187,21 @@ export class StateChanges {
       const failed = partitionsOf(failures)
       this.#commit(membership.edit(edit.group), steps.result(failed), (error) => onOutcome(error, failed))
     }
+    const uncalled = each(partitions)
+    const callNext = () => {
+      const { done, value: partition } = uncalled.next()
+      if (done) return
+      const onResult = (result: number) => {
+        if (result !== ErrorCode.None) failures.push([partition[0], partition[1], result])
+        if (--left === 0) finish()
+        else callNext()
+      }
+      steps.call(turn.expectResult(onResult), partition)
+    }
     this.#commit(edit, steps.intent, (error) => {
       if (error !== ErrorCode.None) return onOutcome(error, NO_PARTITIONS)
       if (left === 0) return finish()
-      for (const partition of each(partitions)) {
-        const onResult = (result: number) => {
-          if (result !== ErrorCode.None) failures.push([partition[0], partition[1], result])
-          if (--left === 0) finish()
-        }
-        steps.call(turn.expectResult(onResult), partition)
-      }
+      for (let calls = Math.min(left, OPEN_CALLS_MAX); calls > 0; calls--) callNext()
     })
   }
 
