@@ -8,7 +8,7 @@ import { GroupWrites } from '../groups/group-writes.ts'
 import type { Settled, Turn } from '../turn.ts'
 import type { ShareStateOptions } from './contract.ts'
 import { PartitionState, rangesHeldBytes, UNSET, type Update } from './partition-state.ts'
-import { coordinatorKey, type SharePartitionKey } from './state-apis.ts'
+import type { SharePartitionKey } from './state-apis.ts'
 import {
   encodeKey,
   encodeSnapshot,
@@ -30,7 +30,11 @@ export class PartitionStates {
   readonly #turn: Turn
   readonly #options: ShareStateOptions
   readonly #writes: GroupWrites
-  readonly #byKey = new Map<string, PartitionState>()
+  /**
+   * The group id is no part of a longer key. V8 hashes a string of more than 16,383 characters by its length alone, so
+   * all partitions of a group with such an id would collide.
+   */
+  readonly #byGroup = new Map<string, Map<string, PartitionState>>()
   /** Whether the log has records that a round of snapshots would make redundant. */
   hasChanged = false
 
@@ -40,12 +44,12 @@ export class PartitionStates {
     this.#writes = new GroupWrites(turn, options.memory, options.settings, this)
   }
 
-  get({ groupId, topicId, partition }: SharePartitionKey): PartitionState | undefined {
-    return this.#byKey.get(coordinatorKey(groupId, topicId, partition))
+  get(key: SharePartitionKey): PartitionState | undefined {
+    return this.#byGroup.get(key.groupId)?.get(keyInGroup(key))
   }
 
-  all(): MapIterator<PartitionState> {
-    return this.#byKey.values()
+  *all(): Generator<PartitionState> {
+    for (const states of this.#byGroup.values()) yield* states.values()
   }
 
   readBack({ key, value }: CoordinatorRecord): void {
@@ -223,14 +227,21 @@ export class PartitionStates {
   }
 
   #add(state: PartitionState): PartitionState {
-    const { groupId, topicId, partition } = state.key
-    this.#byKey.set(coordinatorKey(groupId, topicId, partition), state)
+    const { key } = state
+    const states = this.#byGroup.get(key.groupId) ?? new Map<string, PartitionState>()
+    this.#byGroup.set(key.groupId, states.set(keyInGroup(key), state))
     this.#options.memory.add(state.heldBytes)
     return state
   }
 
   #remove({ key, heldBytes }: PartitionState): void {
-    this.#byKey.delete(coordinatorKey(key.groupId, key.topicId, key.partition))
+    const states = this.#byGroup.get(key.groupId)!
+    states.delete(keyInGroup(key))
+    if (states.size === 0) this.#byGroup.delete(key.groupId)
     this.#options.memory.add(-heldBytes)
   }
+}
+
+function keyInGroup({ topicId, partition }: SharePartitionKey): string {
+  return `${topicId}:${partition}`
 }
