@@ -1,4 +1,5 @@
 // Tells the errors of a handler that say nothing about its record, and so use no attempt. Pure.
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isDenial } from '../admin/health/rights.ts'
 import { RefusedError } from '../client.ts'
 import { DependencyError, EngineError, RegistryUnavailableError } from '../log/errors.ts'
@@ -8,10 +9,10 @@ export function isOutage(error: unknown): boolean {
 }
 
 /**
- * A missing ACL usually fails every record alike until an operator adds it. Only this client's own errors are followed
- * to their causes. So a handler whose records choose the topic can wrap the denial in an error, which uses an attempt.
+ * A missing ACL for a transactional id or a group fails every record alike until an operator adds it. A record may name
+ * its own target, so the denial of a topic is no outage: one such record would hold up its partition for ever.
  */
 function lacksRight(error: unknown): boolean {
-  if (error instanceof RefusedError) return isDenial(error.code)
+  if (error instanceof RefusedError) return isDenial(error.code) && error.code !== ErrorCode.TopicAuthorizationFailed
   return error instanceof EngineError && lacksRight(error.cause)
 }

@@ -44,42 +44,67 @@ test('ACLs bind the clients of its listeners, and not its owner', async () => {
   await Promise.all([stranger.close(), engine.close()])
 })
 
-test.each([
-  ['--transactional-id invoicing', 'All'],
-  ['--topic invoices', 'Write'],
-  ['--topic invoices', 'All'],
-])(
-  'a handler that is denied %s for %s uses no attempt, and goes on once it has the right',
-  async (resource, operation) => {
-    const open = {
-      ...settings,
-      ...AUTHORIZER_SETTINGS,
-      'allow.everyone.if.no.acl.found': true,
-      'millrace.audit.log': 'off',
-    }
-    const engine = await Engine.open({ memory: true, listeners, settings: open })
-    onTestFinished(() => engine.close())
-    await fill(await engine.topic('orders'), 1)
-    const invoices = await engine.topic('invoices')
-    const run = async (line: string) => expect(await millrace(line, engine.bootstrap!)).toContain('exit 0')
-    const deny = `--deny --principal User:* ${resource} --operation ${operation}`
-    await run(`acl add --principal User:* ${resource} --operation All`)
-    await run(`acl add ${deny}`)
+/** Opens an engine with the topics `orders` and `invoices`, whose ACLs deny everybody that right until `allow`. */
+async function denying(resource: string, operation: string) {
+  const open = {
+    ...settings,
+    ...AUTHORIZER_SETTINGS,
+    'allow.everyone.if.no.acl.found': true,
+    'millrace.audit.log': 'off',
+  }
+  const engine = await Engine.open({ memory: true, listeners, settings: open })
+  onTestFinished(() => engine.close())
+  const orders = await engine.topic('orders')
+  const invoices = await engine.topic('invoices')
+  const run = async (line: string) => expect(await millrace(line, engine.bootstrap!)).toContain('exit 0')
+  const deny = `--deny --principal User:* ${resource} --operation ${operation}`
+  await run(`acl add --principal User:* ${resource} --operation All`)
+  await run(`acl add ${deny}`)
 
-    const log = await connect({ bootstrap: engine.bootstrap!, onNotice() {} })
-    const attempts: number[] = []
-    const consumer = log.consume({ group: 'invoicing', topics: ['orders'], maxAttempts: 1 }, async (order) => {
-      attempts.push(order.deliveryCount)
-      await log.transaction('invoicing', (tx) => {
-        tx.send('invoices', { value: order.value })
+  const log = await connect({ bootstrap: engine.bootstrap!, onNotice() {} })
+  return { engine, orders, invoices, log, allow: () => run(`acl remove ${deny}`) }
+}
+
+test('a handler that is denied its transactional id uses no attempt, and goes on once it has the right', async () => {
+  const { orders, invoices, log, allow } = await denying('--transactional-id invoicing', 'All')
+  await fill(orders, 1)
+  const attempts: number[] = []
+  const consumer = log.consume({ group: 'invoicing', topics: ['orders'], maxAttempts: 1 }, async (order) => {
+    attempts.push(order.deliveryCount)
+    await log.transaction('invoicing', (tx) => {
+      tx.send('invoices', { value: order.value })
+      tx.consumed(order)
+    })
+  })
+  await until(() => attempts.length >= 2 || consumer.stats().givenUp > 0)
+  expect(attempts.slice(0, 2)).toEqual([1, 1])
+
+  await allow()
+  await expect.poll(() => valuesIn(invoices)).toEqual(['0'])
+  await log.close()
+})
+
+test.each(['Write', 'All'])(
+  'a record whose target is denied for %s is given up, and the next follows',
+  async (operation) => {
+    const { engine, orders, log } = await denying('--topic invoices', operation)
+    const receipts = await engine.topic('receipts')
+    await fill(orders, 2)
+    const options = {
+      group: 'routing',
+      topics: ['orders'],
+      maxAttempts: 1,
+      deadLetterTopic: 'dlq.orders',
+      onError() {},
+    }
+    log.consume(options, async (order) => {
+      await log.transaction('routing', (tx) => {
+        tx.send(order.offset === 0 ? 'invoices' : 'receipts', { value: order.value })
         tx.consumed(order)
       })
     })
-    await until(() => attempts.length >= 2 || consumer.stats().givenUp > 0)
-    expect(attempts.slice(0, 2)).toEqual([1, 1])
-
-    await run(`acl remove ${deny}`)
-    await expect.poll(() => valuesIn(invoices)).toEqual(['0'])
+    await expect.poll(() => valuesIn(receipts)).toEqual(['1'])
+    expect(await valuesIn(await engine.topic('dlq.orders'))).toEqual(['0'])
     await log.close()
   },
 )
