@@ -327,6 +327,8 @@ test('a partition that moves between shards all the time is uploaded, evicted an
   )
   onTestFinished(async () => void (await broker.kill()))
   const client = await Client.connect(Number((await broker.waitForOutput(/port (\d+)/))[1]))
+  // A shard keeps its first partition, and gives the second away.
+  await createTopic(client, 'staying', 1)
   await createTopic(client, 'events', 1, TIERED)
   let end = 0
   await until(async () => {
