@@ -51,7 +51,7 @@ async function expectToGoOn(client: Client, producer: Awaited<ReturnType<typeof 
   expect(await addPartitions(client, producer, 't', [0])).toEqual([0])
 }
 
-async function nodeIn(name: string): Promise<BrokerOptions> {
+async function nodeIn(name: string) {
   const node = { 'node.id': 1, 'process.roles': 'broker,controller', ...(await soleController(await freePort())) }
   return { directory: join(base, name), settings: { ...node, ...QUICK_SETTINGS } }
 }
