@@ -9,7 +9,14 @@ import { run, runToEnd } from '../kit/run.ts'
 import { ROOT, verify } from './lib/verify.ts'
 
 /** These are lists too, beside each `features.ts`. A line goes if it has the path of the feature or of its tests. */
-const LISTS_OF_PATHS = ['rolldown.config.ts', 'src/README.md', 'test/quick-tier.json', 'test/tiers/files.ts']
+const LISTS_OF_PATHS = [
+  'rolldown.config.ts',
+  'src/README.md',
+  'test/quick-tier.json',
+  'test/systems/macos.test.ts',
+  'test/systems/windows.test.ts',
+  'test/tiers/files.ts',
+]
 const OF_THE_PROSE = ['test/docs/coverage.test.ts', 'test/docs/extensions.test.ts', 'test/docs/reference.test.ts']
 const NOT_COPIED = /^\/(\.git|node_modules|\.cache|dist|build-sanitized)$/
 
