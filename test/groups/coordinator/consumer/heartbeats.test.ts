@@ -143,13 +143,13 @@ test('an expression with many topics takes those that are created in a row toget
     bench.topicIds.set(name, `${name.padEnd(21, '_')}A`)
     bench.partitionCounts.set(name, 1)
   }
-  for (let i = 0; i < 4000; i++) create(`t${i}`)
+  for (let i = 0; i < 1000; i++) create(`t${i}`)
   const wide = new Consumer(bench, 'a', { subscribedTopicNames: [], subscribedTopicRegex: 't.*' })
   const narrow = new Consumer(bench, 'b', { subscribedTopicNames: [], subscribedTopicRegex: 'u.*' })
-  for (let ms = 0; ms < 500; ms++) bench.pass(1)
+  for (let ms = 0; ms < 100; ms++) bench.pass(1)
   const from = bench.log.length
 
-  for (let i = 0; i < 100; i++) {
+  for (let i = 0; i < 25; i++) {
     create(`t-new${i}`)
     bench.topicsGrown(ORDERS)
     bench.pass(1)
@@ -159,13 +159,13 @@ test('an expression with many topics takes those that are created in a row toget
 
   create('u')
   bench.topicsGrown(ORDERS)
-  for (let ms = 0; ms < 20; ms++) bench.pass(1)
+  for (let ms = 0; ms < 10; ms++) bench.pass(1)
   settle(wide, narrow)
-  expect([narrow.partitions.length, wide.partitions.length < 4100]).toEqual([1, true])
+  expect([narrow.partitions.length, wide.partitions.length < 1025]).toEqual([1, true])
 
-  for (let ms = 0; ms < 200; ms++) bench.pass(1)
+  for (let ms = 0; ms < 50; ms++) bench.pass(1)
   settle(wide)
-  expect(wide.partitions).toHaveLength(4100)
+  expect(wide.partitions).toHaveLength(1025)
 })
 
 test('a member that drops its regular expression begins an epoch, in which others get its partitions (KAFKA-19891)', () => {

@@ -39,7 +39,7 @@ const FIRST_RETRY_MS = 250
 /** The first fetch chooses the start, by `share.auto.offset.reset`. */
 const NO_START = -1
 /**
- * Each call copies and hashes the group id, which may have 32 kB. This many take less than a tenth of a second then, and
+ * Each call copies and hashes the group id, which may have 32 kB. This many take about a tenth of a second then, and
  * still fill the share coordinators' batches.
  */
 const OPEN_CALLS_MAX = 256
