@@ -74,6 +74,22 @@ test('a member that holds on to its partitions is the slowest, and is named when
   ])
 })
 
+test('a crashed member is named although its successor has joined first, and those that crash together share an entry', () => {
+  const bench = benchWith()
+  settle(new Consumer(bench, 'a'), new Consumer(bench, 'b'))
+  bench.pass(3000)
+  const successor = new Consumer(bench, 'c')
+  for (let i = 0; i < 10; i++) {
+    bench.pass(5000)
+    settle(successor)
+  }
+  const crashed = { memberId: expect.stringMatching(/a|b/) }
+  expect(describeGroup(bench, true).history.slice(-2)).toMatchObject([
+    { cause: 'join', member: { memberId: 'c' }, slowestMember: crashed },
+    { cause: 'session-timeout', member: crashed, laterCauses: 1 },
+  ])
+})
+
 test('the rebalances of a classic group have their causes too', () => {
   const bench = benchWith()
   const owning = (...partitions: number[]) => assignmentBytes([{ topic: 'orders', partitions }], bytes(0, 0))

@@ -103,9 +103,7 @@ export class Historian {
         ? ''
         : `member ${member.memberId} (client ${member.clientId}, host ${member.clientHost.slice(1)}): `
     this.#options.log?.(`group ${id} rebalances: ${who}${short(reason)}`)
-    // A member that stalls a rebalance ends it, and gets an entry of its own, or its name would be lost among the later
-    // causes.
-    if (cause.kind === 'max-poll-interval' && home.history.open !== null) {
+    if (home.history.open !== null && hasStalled(cause, home.history.open)) {
       home.history.open.slowestMember = member
       this.onSettled(group)
     }
@@ -118,6 +116,14 @@ export class Historian {
     this.#options.log?.(`group ${id} has rebalanced in ${rebalance.durationMs} ms, and has epoch ${epoch}`)
     this.#options.onRebalanced?.(id, rebalance)
   }
+}
+
+/**
+ * A member that stalls a rebalance ends it, and gets an entry of its own, or its name would be lost among the later
+ * causes. Members that crash together share one entry.
+ */
+function hasStalled({ kind }: Cause, open: OpenRebalance): boolean {
+  return kind === 'max-poll-interval' || (kind === 'session-timeout' && open.cause !== 'session-timeout')
 }
 
 export function rebalanceMember(
