@@ -17,8 +17,8 @@ const VOLATILE: readonly (readonly [pattern: RegExp, placeholder: string])[] = [
   [/\b1\d{12}\b/g, '<time>'],
   [/\d+ (?:bytes|records of metadata)/g, '<size>'],
   [/(their pids:)[ \d]+/g, '$1 <pids>'],
-  // The duration of a rebalance, in `millrace group history`.
-  [/(?<= at 127\.0\.0\.1) +\d+/g, ' <ms>'],
+  // The end of a member's id and the duration of a rebalance, in `millrace group history`.
+  [/(?<= at 127\.0\.0\.1) \(…[\w-]{6}\) +\d+/g, ' <member> <ms>'],
   // The findings of `millrace doctor` depend on the machine.
   [/^(.+?) {2,}(?:good|slow|bad|unknown) {2,}.*$/gm, '$1 <found>'],
   // The width of a column depends on its contents.

@@ -47,6 +47,11 @@ export function pastRebalance({
   }
 }
 
+/** Members on one host often have the same client id. A member id ends in random characters, which tell them apart. */
+export function memberName({ memberId, instanceId, clientId, host }: NamedMember): string {
+  return instanceId === null ? `${clientId} at ${host} (…${memberId.slice(-6)})` : `${instanceId} at ${host}`
+}
+
 function named(member: RebalanceMember | null): NamedMember | null {
   if (member === null) return null
   const { memberId, instanceId, clientId, clientHost } = member

@@ -1,5 +1,6 @@
 // The view of one group: its consumer lag over time, its committed offsets, its members, and its rebalances.
 
+import { memberName } from '../../../client/admin/rebalances.ts'
 import type { GroupResponse } from '../responses.ts'
 import { get, isDenied } from './api.ts'
 import { resetOffsets } from './changes.ts'
@@ -183,8 +184,7 @@ function drawMembers(section: HTMLElement, { members, memberCount }: GroupRespon
 
 function drawRebalances(section: HTMLElement, { rebalances }: GroupResponse): void {
   type Member = NonNullable<typeof rebalances>[number]['member']
-  const nameOf = (member: Member) =>
-    member === null ? NONE : `${member.instanceId ?? member.clientId} at ${member.host}`
+  const nameOf = (member: Member) => (member === null ? NONE : memberName(member))
   const none =
     rebalances === null
       ? "The group's coordinator keeps no history."
