@@ -81,6 +81,7 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
       .description('List the connections to the brokers, with their client, user and traffic.'),
   ).action((options: RemoteOptions) => runInView(options, terminal, listConnections))
   withReassignOptions(
+    'every partition',
     cluster
       .command('spread')
       .description(
@@ -88,6 +89,7 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
       ),
   ).action((options: ReassignOptions) => runRemote(options, terminal, (client) => spread(client, options, terminal)))
   withReassignOptions(
+    "the node's partitions",
     cluster
       .command('remove')
       .description(
@@ -144,11 +146,11 @@ async function rescueNode(file: string, overrides: readonly string[], terminal: 
   }
 }
 
-function withReassignOptions(command: Command): Command {
+function withReassignOptions(partitions: string, command: Command): Command {
   return remote(command)
     .option(
       '-r, --replication-factor <count>',
-      'the new replication factor of every partition (default: unchanged)',
+      `the new replication factor of ${partitions} (default: unchanged)`,
       parseCount,
     )
     .option('--at-once <partitions>', 'the number of partitions to reassign at a time', parseCount, AT_ONCE)
