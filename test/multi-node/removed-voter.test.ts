@@ -32,7 +32,7 @@ test('a voter keeps its vote while the others have no live majority, and a dead 
 
   // The controller goes on without a command, and gives up no record.
   await command('config set --broker 3 millrace.balance.state=leaving')
-  await removal.waitForOutput(/stop node 2 now/)
+  await removal.waitForOutput(/with fewer than 3 voters.*stop node 2 now/s)
   await expect.poll(() => command('status')).toMatch(/is active.*voters are 1$/m)
   await cluster.anyClient.request(unregisterBrokerApi, { brokerId: 3 })
   await expect.poll(() => command('cluster balance')).toContain('millrace cluster remove 3 --accept-loss')

@@ -10,6 +10,7 @@ import { LEAVING_AT_ONCE, LEAVING_FACTOR } from '../../../base/config/balance-de
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { unregisterBrokerApi } from '../../../base/wire/generated/64-unregister-broker.ts'
 import { balanceOf, setBrokerState } from '../../../client/admin/balance.ts'
+import { quorumFrom } from '../../../client/admin/health/controllers.ts'
 import { OBSERVER_SILENT_MS_MAX } from '../../../client/admin/health/judgement.ts'
 import { countReplicasOn } from '../../../client/admin/hidden.ts'
 import { type Client, hasCode, throwIfError } from '../../../client/client.ts'
@@ -123,9 +124,16 @@ class Removal {
 
   async #takeVote(client: Client): Promise<KeptVote | null> {
     const kept = await removeVoter(client, this.#node, this.#run.clock)
-    if (kept === null && this.#isVoter) this.#run.print(`node ${this.#node} is no longer a voter`)
+    if (kept === null && this.#isVoter) await this.#reportVoters(client)
     this.#isVoter = kept !== null
     return kept
+  }
+
+  async #reportVoters(client: Client): Promise<void> {
+    const { currentVoters } = await quorumFrom(client)
+    this.#run.print(`node ${this.#node} is no longer a voter`)
+    if (currentVoters.length < 3)
+      this.#run.print('with fewer than 3 voters, the cluster stops when one fails: add a node that is a controller')
   }
 
   /** Resolves to false if the broker still serves. */
