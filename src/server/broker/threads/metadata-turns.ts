@@ -9,6 +9,12 @@ import { SLICE_RECORDS } from '../../../cluster/metadata/slices.ts'
 
 /** Each batch has a cost of its own, since every part of the shard is told of it. */
 const BATCH_RECORDS_MIN = 10
+/**
+ * After long ticks the metadata gets about as much time as they took, at some microseconds for a record. Otherwise a
+ * busy shard would fall behind for as long as it is busy, and every response of the control thread would wait for it.
+ */
+const RECORDS_PER_TICK_MS = 100
+const RECORDS_PER_TURN_MAX = 20 * SLICE_RECORDS
 
 interface Task {
   readonly recordCount: number
@@ -16,10 +22,18 @@ interface Task {
 }
 
 export class MetadataTurns {
+  readonly #nowMs: () => number
   #waiting: Task[] = []
   /** The records that were applied since the shard could last tick. */
   #appliedCount = 0
+  #allowedCount = SLICE_RECORDS
+  /** The time at which the last task ended. */
+  #appliedMs = 0
   #isClosed = false
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs
+  }
 
   /** Runs `task`, which applies that many records. It waits for a tick if too many were applied since the last. */
   run<Result>(recordCount: number, task: () => Result | Promise<Result>): Promise<Result> {
@@ -47,10 +61,11 @@ export class MetadataTurns {
   #runDue(): void {
     for (let task = this.#waiting[0]; task !== undefined; task = this.#waiting[0]) {
       if (this.#appliedCount === 0) void this.#awaitTick()
-      else if (this.#appliedCount + task.recordCount > SLICE_RECORDS) return
+      else if (this.#appliedCount + task.recordCount > this.#allowedCount) return
       this.#waiting.shift()
       this.#appliedCount += task.recordCount
       task.run()
+      this.#appliedMs = this.#nowMs()
     }
   }
 
@@ -58,6 +73,9 @@ export class MetadataTurns {
   async #awaitTick(): Promise<void> {
     await nextTurn()
     await nextTurn()
+    const earnedCount = (this.#nowMs() - this.#appliedMs) * RECORDS_PER_TICK_MS
+    const isBehind = this.#waiting.length > 0
+    this.#allowedCount = isBehind ? Math.min(Math.max(SLICE_RECORDS, earnedCount), RECORDS_PER_TURN_MAX) : SLICE_RECORDS
     this.#appliedCount = 0
     this.#runDue()
   }

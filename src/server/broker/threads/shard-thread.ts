@@ -71,7 +71,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     const { operation, path, code } = error as DiskError
     control.notify.onFatal(error, error instanceof DiskError ? { operation, path, code } : null)
   }
-  const turns = new MetadataTurns()
+  const turns = new MetadataTurns(() => env.clock.nowMs())
   let slicesWaiting = 0
   // No call arrives before this function has returned.
   const control: ThreadCalls<ControlApi, ShardApi> = new ThreadCalls(port, shardApi(), {
