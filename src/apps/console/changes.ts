@@ -13,7 +13,11 @@ import { produce, replay } from './records/writes.ts'
 import { addAcl, addUser, removeAcl, removeUser } from './security.ts'
 import { describeTopic } from './topics.ts'
 
-export type Change = (link: Link, body: Body) => Promise<Outcome<unknown>>
+export interface Change {
+  (link: Link, body: Body): Promise<Outcome<unknown>>
+  /** Every other change refuses the field `dryRun`. */
+  readonly hasDryRun?: boolean
+}
 
 export const CHANGES: Readonly<Record<string, Change>> = {
   ...Object.fromEntries(CONSOLE_FEATURES.flatMap(({ changes = {} }) => Object.entries(changes))),
@@ -39,15 +43,17 @@ export const CHANGES: Readonly<Record<string, Change>> = {
   'delete-user': removeUser,
   'add-acl': addAcl,
   'remove-acl': removeAcl,
-  'reset-offsets': async ({ client, cluster }, body) => {
-    const partition = body.count('partition')
-    const choice = { topic: body.text('topic'), partitions: partition === null ? null : [partition] }
-    const isDryRun = body.isSet('dryRun')
-    const group = body.text('group')
-    const to = newOffset(body)
-    await describeTopic(client, choice.topic)
-    return resetOffsets(cluster, group, [choice], to, isDryRun)
-  },
+  'reset-offsets': Object.assign(resetGroup, { hasDryRun: true }),
+}
+
+async function resetGroup({ client, cluster }: Link, body: Body): Promise<Outcome<unknown>> {
+  const partition = body.count('partition')
+  const choice = { topic: body.text('topic'), partitions: partition === null ? null : [partition] }
+  const isDryRun = body.isSet('dryRun')
+  const group = body.text('group')
+  const to = newOffset(body)
+  await describeTopic(client, choice.topic)
+  return resetOffsets(cluster, group, [choice], to, isDryRun)
 }
 
 function newOffset(body: Body): { timestamp: number } | { offset: number } {

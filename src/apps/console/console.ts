@@ -25,7 +25,7 @@ import { errorResponse, json, responseOf, responseToError, responseToLines } fro
 import { loadOf } from './load.ts'
 import { authorizationOf, logIn, methodsOf } from './login.ts'
 import { pageFile } from './page-files.ts'
-import { BadRequest, Body, Query } from './query.ts'
+import { BadRequest, Body, isSpellingOf, Query } from './query.ts'
 import { RegistryLink } from './registry-link.ts'
 import type { Access, LoggedIn, LoginMethods } from './responses.ts'
 import { type ConsoleSession, Sessions } from './sessions.ts'
@@ -116,6 +116,8 @@ export class ConsolePages implements ConsoleApi {
     try {
       if (route === 'login') return isRead ? json(200, this.#methods()) : await this.#logIn(request)
       if (!mayChange && !(isRead && isDirect && this.#node.isOpen)) return errorResponse(401, this.#whyRefused(isRead))
+      if (!isRead && [...searchParams.keys()].some((given) => isSpellingOf(given, 'dryRun')))
+        throw new BadRequest('dryRun belongs in the body')
       const caller = { session, mayChange }
       return await (isRead ? this.#show(route, new Query(searchParams), caller) : this.#change(route, body, caller))
     } catch (error) {
@@ -180,6 +182,7 @@ export class ConsolePages implements ConsoleApi {
     const change = Object.hasOwn(CHANGES, name) ? CHANGES[name] : undefined
     if (change === undefined) return errorResponse(404, 'there is no such endpoint')
     const values = new Body(body)
+    if (!change.hasDryRun && values.asksFor('dryRun')) throw new BadRequest(`${name} has no dry run`)
     return this.#as(session, async ({ link, catalogue }) => {
       const { value, errors } = await change({ ...(await link.change()), registry: this.#registryOf(session) }, values)
       catalogue.forget()

@@ -73,14 +73,14 @@ export class Body {
   }
 
   text(name: string): string {
-    const value = this.#values[name]
+    const value = this.#get(name)
     if (typeof value !== 'string' || value === '') throw new BadRequest(`${name} is missing`)
     return value
   }
 
   /** Returns no objects if the field is absent or null. */
   list(name: string): Body[] {
-    const value = this.#values[name] ?? []
+    const value = this.#get(name) ?? []
     const isObject = (each: unknown) => typeof each === 'object' && each !== null && !Array.isArray(each)
     if (!Array.isArray(value) || !value.every(isObject)) throw new BadRequest(`${name} is not a list of objects`)
     return value.map((each) => new Body(JSON.stringify(each)))
@@ -88,24 +88,42 @@ export class Body {
 
   /** Returns null if the field is absent or null. */
   textOrNull(name: string): string | null {
-    const value = this.#values[name] ?? null
+    const value = this.#get(name) ?? null
     if (value !== null && typeof value !== 'string') throw new BadRequest(`${name} is not a string`)
     return value
   }
 
   /** The field is `yes` or `no`, which is the default. */
   isSet(name: string): boolean {
-    const text = this.textOrNull(name) ?? 'no'
-    if (text !== 'yes' && text !== 'no') throw new BadRequest(`${name} is not one of no, yes`)
-    return text === 'yes'
+    const value = this.#get(name) ?? 'no'
+    if (value !== 'yes' && value !== 'no') throw new BadRequest(`${name} is not one of no, yes`)
+    return value === 'yes'
   }
 
   /** Returns null if the field is absent or null. */
   count(name: string): number | null {
-    const value = this.#values[name] ?? null
+    const value = this.#get(name) ?? null
     if (value !== null && !(Number.isSafeInteger(value) && (value as number) >= 0)) {
       throw new BadRequest(`${name} is not a non-negative integer`)
     }
     return value as number | null
   }
+
+  /** Says whether the field is there in any spelling, with a value that is no refusal. */
+  asksFor(name: string): boolean {
+    const isOff = (value: unknown) => value === null || value === false || value === 'no'
+    return Object.entries(this.#values).some(([given, value]) => isSpellingOf(given, name) && !isOff(value))
+  }
+
+  /** Unknown fields are ignored, but the default of a misspelt one could make a change that was not meant. */
+  #get(name: string): unknown {
+    if (Object.hasOwn(this.#values, name)) return this.#values[name]
+    const misspelt = Object.keys(this.#values).find((given) => isSpellingOf(given, name))
+    if (misspelt !== undefined) throw new BadRequest(`${misspelt.slice(0, TEXT_MAX)} is not a field: write ${name}`)
+    return undefined
+  }
+}
+
+export function isSpellingOf(given: string, name: string): boolean {
+  return given.replace(/[-_. ]/g, '').toLowerCase() === name.toLowerCase()
 }

@@ -86,6 +86,19 @@ test("a topic's offsets are counted on all leaders, and its groups are those tha
   expect((await alice('groups?topic=orders')).body.rows).toMatchObject([hers])
 })
 
+test.each([
+  ['reset-offsets', { dryrun: 'yes' }, 'dryrun is not a field: write dryRun'],
+  ['reset-offsets', { 'dry-run': true }, 'dry-run is not a field: write dryRun'],
+  ['reset-offsets', { dryRun: true }, 'dryRun is not one of no, yes'],
+  ['reset-offsets', { Partition: 0 }, 'Partition is not a field: write partition'],
+  ['reset-offsets?dry_run=yes', {}, 'dryRun belongs in the body'],
+  ['delete-topic', { dryRun: 'yes' }, 'delete-topic has no dry run'],
+])('%s with %j is refused, and changes nothing', async (route, fields, error) => {
+  const response = await admin(route, { group: 'theirs', topic: 'orders', to: 'newest', ...fields })
+  expect(response).toMatchObject({ status: 400, body: { error } })
+  expect((await admin('group?group=theirs')).body.committed).toBe(0)
+})
+
 test('a preview of a reset to a time changes nothing, and the reset does what it said', async () => {
   const reset = { group: 'theirs', topic: 'orders', to: 'time', position: FIRST_MS + 15_000 }
   const partitions = [10, 15, 15].map((newOffset, partition) => ({ partition, currentOffset: 0, newOffset }))

@@ -4,5 +4,9 @@ import { grow, growthOf, releaseGroup } from './growth.ts'
 
 export const growthInConsole: ConsoleFeature = {
   endpoints: { growth: growthOf },
-  changes: { 'grow-topic': grow, 'release-group': releaseGroup(true), 'hold-group': releaseGroup(false) },
+  changes: {
+    'grow-topic': Object.assign(grow, { hasDryRun: true }),
+    'release-group': releaseGroup(true),
+    'hold-group': releaseGroup(false),
+  },
 }
