@@ -306,11 +306,11 @@ describe('a fetch session', () => {
     const partition = await followed()
     partition.first.respond(SESSION)
     await leader.next()
-    const { connectionCount } = leader
+    const connectionCount = leader.fetchConnections.size
     leader.disconnect()
     const again = await leader.next()
     expect([again.session, again.partitions.length]).toEqual([[SESSION, 0], 1])
-    expect(leader.connectionCount).toBe(connectionCount + 1)
+    expect(leader.fetchConnections.size).toBe(connectionCount + 1)
     again.respond(SESSION)
     ;(await leader.next()).respond(SESSION)
     await lead(partition)

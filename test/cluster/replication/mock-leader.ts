@@ -91,8 +91,8 @@ export class MockLeader {
   readonly #waiting: ((received: ReceivedFetch) => void)[] = []
   /** Where its logs begin and end, for ListOffsets. */
   range = { startOffset: 0, endOffset: 0 }
-  /** Connections that were opened. */
-  connectionCount = 0
+  /** The connections that have ever carried a fetch. A broker opens others at any time, to measure the round trip. */
+  readonly fetchConnections = new Set<Socket>()
 
   static async start(): Promise<MockLeader> {
     const server = createServer().listen(0, '127.0.0.1')
@@ -123,7 +123,6 @@ export class MockLeader {
   }
 
   #serve(socket: Socket): void {
-    this.connectionCount++
     this.#sockets.add(socket)
     const frames = new Frames()
     socket.on('data', (bytes) => frames.take(bytes, (frame) => this.#onFrame(socket, frame)))
@@ -177,6 +176,7 @@ export class MockLeader {
       }))
       send((writer) => writeListOffsetsResponse(writer, version, { throttleTimeMs: 0, topics: results }))
     } else {
+      this.fetchConnections.add(socket)
       const received = new ReceivedFetch(readFetchRequest(reader, version, new FetchRequest()), version, send)
       const waiting = this.#waiting.shift()
       if (waiting === undefined) this.#received.push(received)
