@@ -16,6 +16,7 @@ const LISTS_OF_PATHS = [
   'test/systems/macos.test.ts',
   'test/systems/windows.test.ts',
   'test/tiers/files.ts',
+  'test/tiers/left-out.ts',
 ]
 const OF_THE_PROSE = ['test/docs/coverage.test.ts', 'test/docs/extensions.test.ts', 'test/docs/reference.test.ts']
 const NOT_COPIED = /^\/(\.git|node_modules|\.cache|dist|build-sanitized)$/
