@@ -24,7 +24,6 @@ const LOOPBACK = { systems: ['macos'], reason: 'macOS has no 127.0.0.2' } as con
 const MODES = { systems: WINDOWS, reason: 'files on Windows have no modes' }
 const LINKS = { systems: WINDOWS, reason: 'Windows lets only administrators make links' }
 const DEVICES = { systems: WINDOWS, reason: 'Windows has no /dev/zero' }
-const OPEN_FILES = { systems: WINDOWS, reason: 'it keeps removed files open, whose folder Windows may then not remove' }
 const wine = (reason: string) => ({ systems: ['wine'], reason: `Wine 8 ${reason}` }) as const
 
 export const OMISSIONS: readonly Omission[] = [
@@ -48,7 +47,7 @@ export const OMISSIONS: readonly Omission[] = [
   { file: 'apps/cli/bundle.test.ts', title: 'only its owner may read a bundle', ...MODES },
   { file: 'apps/cli/security/tls.test.ts', title: 'only certificates are readable by others', ...MODES },
   { file: 'base/config/security.test.ts', title: 'a variable that has no value, or is not allowed', ...LINKS },
-  { file: 'features/tier/chunk-cache.test.ts', ...OPEN_FILES },
+  { file: 'features/tier/chunk-cache.test.ts', systems: WINDOWS, reason: 'its open files keep their folder' },
   { file: 'base/config/settings-file.test.ts', title: 'is not read to its end', ...DEVICES },
 
   {
