@@ -20,8 +20,7 @@ export const MANY_PARTITIONS = new ResultPage('scale-partitions')
 export const CORES = new ResultPage('cores')
 export const SPREAD = new ResultPage('spread')
 
-/** The pages of each of these two lists are of one build, which the manual names. */
-export const SCALING_RESULTS = [CORES, SPREAD]
+/** The pages of each of these two lists are of one build and one machine, which the manual names. */
 export const MAIN_RESULTS = [
   DEFAULTS,
   BOTH_FSYNC,
@@ -29,20 +28,16 @@ export const MAIN_RESULTS = [
   REPLICATED,
   IDLE,
   NODE_CLIENTS,
-  ENGINE,
   SHARDS,
-  CONSUMERS,
-  KILL,
   BARE,
   COMPACTION,
   TRANSACTIONS,
   TABLES,
-  IDLE_CLUSTERS,
-  MANY_PARTITIONS,
 ]
+export const FURTHER_RESULTS = [CONSUMERS, ENGINE, KILL, CORES, SPREAD, IDLE_CLUSTERS, MANY_PARTITIONS]
 
 /** Only these pages of bench/results are committed. */
-export const CITED_RESULTS = [...MAIN_RESULTS, ...SCALING_RESULTS]
+export const CITED_RESULTS = [...MAIN_RESULTS, ...FURTHER_RESULTS]
 
 /** These are the titles of measures in the results. */
 export const THROUGHPUT = 'throughput, MB/s'

@@ -10,6 +10,7 @@ import {
   DEFAULTS,
   DEVICE_WRITES,
   ENGINE,
+  FURTHER_RESULTS,
   IDLE,
   IDLE_CLUSTERS,
   KILL,
@@ -17,7 +18,6 @@ import {
   MANY_PARTITIONS,
   NODE_CLIENTS,
   REPLICATED,
-  SCALING_RESULTS,
   SHARDS,
   SPREAD,
   TABLES,
@@ -98,6 +98,7 @@ const LOADS = {
 export function performanceTables(): Record<string, string> {
   return {
     machine: machineTable(),
+    'further machine': table(['Build', 'Machine'], [originOf(FURTHER_RESULTS)]),
     'both fsync': comparison(BOTH_FSYNC, ['java', 'wide']),
     'both cache': comparison(BOTH_CACHE, ['java', 'large']),
     defaults: comparison(DEFAULTS, ['java', 'wide', 'large', 'single']),
@@ -113,7 +114,6 @@ export function performanceTables(): Record<string, string> {
     engine: engineTable(),
     'table puts': tablePutsTable(),
     'table loading': tableLoadingTable(),
-    'scaling machine': table(['Build', 'Machine'], [originOf(SCALING_RESULTS)]),
     cores: coresTable(),
     'busy starts': busyStartsTable(),
     spread: spreadTable(),
