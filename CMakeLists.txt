@@ -1,10 +1,10 @@
 # The add-on with sanitizers, for `npm run build:sanitized`, which also gives editors their compile_commands.json. What
 # npm installs is built from binding.gyp. This build compiles each source by itself, so none can rely on its neighbours.
-cmake_minimum_required(VERSION 3.20)
+cmake_minimum_required(VERSION 4.4)
 project(millrace CXX)
 
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 

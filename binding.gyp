@@ -16,7 +16,7 @@
         'NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS',
       ],
       'cflags': ['-Wall', '-Wextra', '-Wno-cast-function-type', '-fvisibility=hidden'],
-      'cflags_cc': ['-std=c++20'],
+      'cflags_cc': ['-std=c++23'],
       'conditions': [['strict==1', {'cflags': ['-Werror']}]],
       'configurations': {'Release': {'cflags': ['-O3']}},
     },

@@ -66,7 +66,7 @@ const build = [nodeGyp, 'rebuild', `--jobs=${jobCount()}`, `--nodedir=${nodeHead
 if (isClone && process.env.CI !== undefined) build.push('--', '-Dstrict=1')
 const { status } = spawnSync(process.execPath, build, { cwd: root, stdio: 'inherit' })
 if (status !== 0) {
-  giveUp(`It needs a C++20 compiler, make and Python 3:
+  giveUp(`It needs a C++23 compiler, make and Python 3:
   Debian, Ubuntu:  apt-get install g++ make python3
   Fedora, RHEL:    dnf install gcc-c++ make python3
   Alpine:          apk add g++ make python3 linux-headers`)

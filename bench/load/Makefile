@@ -6,7 +6,7 @@
 OUT := $(abspath ../../build/load)
 CXX ?= g++
 CXXFLAGS ?= -O2
-FLAGS = -std=c++17 -Wall -Wextra -pthread -MMD -MP
+FLAGS = -std=c++23 -Wall -Wextra -pthread -MMD -MP
 
 SHARED = batch connection crc32c kafka
 LOAD = load client cluster consumer histogram options producer report socket tally verification worker
