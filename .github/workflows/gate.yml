@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 24]
+        node: [20, 24, 26]
     # The tests make network namespaces and loop devices, which takes root's full rights.
     container:
       image: node:${{ matrix.node }}-bookworm

@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 330
     # The tests make network namespaces and loop devices, which takes root's full rights.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /dev:/dev
       env:
         # The workspace belongs to another user than root.
@@ -30,6 +30,14 @@ jobs:
           # Earlier releases are built from the history.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-go@v5
+        with:
+          go-version: '1.27'
+          cache: false
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: '25'
       # The cache has the peers, and the time of each part's last pass. So a night goes on where the last one stopped.
       - uses: actions/cache/restore@v4
         with:

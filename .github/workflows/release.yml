@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
     steps:
       - uses: actions/checkout@v4
       - run: .ci/release

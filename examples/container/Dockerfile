@@ -1,7 +1,7 @@
 # npm run release && docker build -t millrace -f examples/container/Dockerfile .
 #
 # KAFKA_… variables are settings, as with Apache Kafka's image: KAFKA_LOG_RETENTION_MS is log.retention.ms.
-FROM node:24-slim
+FROM node:26-slim
 COPY millrace-[0-9]*.tgz examples/container/start.sh /opt/millrace/
 RUN npm install --global /opt/millrace/millrace-[0-9]*.tgz \
   && rm -r /opt/millrace/millrace-[0-9]*.tgz ~/.npm \

@@ -18,8 +18,8 @@ import { tryOut } from './install/try-out.ts'
 import { ROOT, requirePrograms, typescriptCommand, verify } from './lib/verify.ts'
 
 const INSTALL_SECONDS_MAX = 10
-const NEWEST_NODE = '24.23.0'
-const NODES = ['20.20.2', '22.24.0', NEWEST_NODE]
+const NEWEST_NODE = '26.15.1'
+const NODES = ['20.20.2', '22.24.0', '24.23.0', NEWEST_NODE]
 const MUSL_NODE = '24.19.0'
 /** The PATH of an installation has only these programs and Node.js: no compiler, make or Python. */
 const TOOLS = ['timeout', 'sh', 'bash', 'env', 'uname', 'tar', 'gzip', 'sed', 'dirname', 'basename', 'cat', 'ldd']
