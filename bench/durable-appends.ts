@@ -74,7 +74,7 @@ async function engineAppends() {
   const value = Buffer.alloc(RECORD_BYTES, 'x')
   const times: number[] = []
   const appendUntil = async (partition: number, until: number) => {
-    for (let before = performance.now(); before < until; ) {
+    for (let before = performance.now(); before < until;) {
       await log.appendDurable(partition, { value })
       const after = performance.now()
       times.push(after - before)

@@ -144,7 +144,7 @@ async function runAll(port: number, cases: Case[], run = (each: Case, at: Coordi
 function recordsById(port: number): Promise<Map<string, string[]>> {
   return withClient({ port }, async (client) => {
     const byId = new Map<string, string[]>()
-    for (let next = 0; ; ) {
+    for (let next = 0; ;) {
       const records = await fetchRecords(client, STATE_TOPIC, 0, next)
       if (records.length === 0) return byId
       for (const { key, value, offset } of records) {

@@ -100,7 +100,7 @@ async function compact(client: Client, topic: string): Promise<void> {
 async function checkSurvivors(client: Client, topic: string, { records: end, lastOffsets }: DirtyLog): Promise<void> {
   const decoder = new TextDecoder()
   let count = 0
-  for (let from = 0; from < end; ) {
+  for (let from = 0; from < end;) {
     const { records, nextOffset } = await fetchOnce(client, topic, 0, from, { maxBytes: 1 << 20 })
     if (nextOffset <= from) throw new Error(`${topic} has nothing at offset ${from} of ${end}`)
     for (const { key, offset } of records.filter((record) => record.offset < end)) {

@@ -138,7 +138,7 @@ export function fillPageCache(directory: string): void {
   const file = openSync(path, 'a+')
   ftruncateSync(file, bytes)
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES)
-  for (let before = 0, cached = pageCacheBytes(); cached > before + FILL_STEP_BYTES / 2; ) {
+  for (let before = 0, cached = pageCacheBytes(); cached > before + FILL_STEP_BYTES / 2;) {
     for (let read = 0; read < FILL_STEP_BYTES; read += chunk.length) {
       readSync(file, chunk, 0, chunk.length, filledTo)
       filledTo = (filledTo + chunk.length) % bytes

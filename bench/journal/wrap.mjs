@@ -173,7 +173,7 @@ let inFlight = 0
 async function append(route, batch) {
   if (blockOffset < 0 || blockOffset + batch.length > blockEnd) {
     if (blockOffset >= 0) arena.release(arena.blockOf(blockOffset))
-    for (blockOffset = arena.allocate(LIMITS.arenaBlockBytes); blockOffset < 0; ) {
+    for (blockOffset = arena.allocate(LIMITS.arenaBlockBytes); blockOffset < 0;) {
       shard.relieve()
       await turn()
       blockOffset = arena.allocate(LIMITS.arenaBlockBytes)

@@ -39,7 +39,7 @@ class Link {
   roundTrip(count) {
     send(this.#writer, count)
     this.#wake()
-    for (let left = count; left > 0; ) left -= this.#reader.poll()
+    for (let left = count; left > 0;) left -= this.#reader.poll()
   }
 
   close() {

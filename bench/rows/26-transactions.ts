@@ -37,7 +37,7 @@ class Committer {
   /** Resolves to the milliseconds that each transaction took. */
   async commitFor(topic: string, seconds: number): Promise<number[]> {
     const times: number[] = []
-    for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs;) {
       const startMs = performance.now()
       await this.#commit(topic)
       times.push(performance.now() - startMs)

@@ -73,7 +73,7 @@ async function workers(server: Server, shards: number): Promise<Run> {
       throwIfError(results[0]!.partitions[0]!.errorCode)
     })
     let jobs = 0
-    for (let next = [{ topicId, partition }]; next.length > 0 && performance.now() < endMs; ) {
+    for (let next = [{ topicId, partition }]; next.length > 0 && performance.now() < endMs;) {
       const fetched = await session.fetch(next, { maxRecords: JOBS_A_BATCH, maxWaitMs: 100 })
       for (const { acquired } of fetched.partitions)
         for (const { firstOffset, lastOffset } of acquired) jobs += lastOffset - firstOffset + 1

@@ -124,7 +124,7 @@ export async function fetchRecords(
   let bytesLeft = FETCH_BYTES_MAX - first.byteLength
   // A response ends where its segment ends, or where the records in memory begin. The next call reports what fails from
   // here on.
-  for (let nextOffset = Math.max(offset, first.nextOffset); nextOffset < first.highWatermark && bytesLeft > 0; ) {
+  for (let nextOffset = Math.max(offset, first.nextOffset); nextOffset < first.highWatermark && bytesLeft > 0;) {
     const more = await fetchOnce(client, topic, partition, nextOffset, {
       maxBytes: bytesLeft,
       maxWaitMs: EVICTED_WAIT_MS,

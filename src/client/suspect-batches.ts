@@ -24,7 +24,7 @@ export function plausiblePartOf(records: Uint8Array, fetchOffset: number, isChec
   const view = new DataView(records.buffer, records.byteOffset, records.length)
   const hasHeaderAt = (position: number) => position + BATCH_HEADER_BYTES <= records.length
   let expected = fetchOffset
-  for (let at = 0; hasHeaderAt(at); ) {
+  for (let at = 0; hasHeaderAt(at);) {
     const nextAt = at + batchBytes(view, at)
     if (nextAt < at + BATCH_HEADER_BYTES || nextAt > records.length) break
     const baseOffset = batchBaseOffset(view, at)

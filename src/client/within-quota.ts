@@ -17,7 +17,7 @@ const MUTATION_WAIT_MS_MAX = 2000
  * caller checks. The broker itself delays each repetition.
  */
 export async function fetchWithinQuota(client: Pick<Client, 'request'>, request: FetchRequest) {
-  for (let unexplained = 0; unexplained < UNEXPLAINED_FETCHES_MAX; ) {
+  for (let unexplained = 0; unexplained < UNEXPLAINED_FETCHES_MAX;) {
     const { bytes, response } = await client.request(fetch, request)
     const { errorCode, responses, throttleTimeMs } = response
     throwIfError(errorCode)
@@ -37,7 +37,7 @@ export async function mutateWithinQuota<Result extends { readonly name: string |
 ): Promise<Result[]> {
   const isRejected = ({ errorCode }: Result) => errorCode === ErrorCode.ThrottlingQuotaExceeded
   const done: Result[][] = []
-  for (let left = names; ; ) {
+  for (let left = names; ;) {
     const { throttleTimeMs, results } = await send(left)
     done.push(results.filter((result) => !isRejected(result)))
     left = results.filter(isRejected).map(({ name }) => name!)

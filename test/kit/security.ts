@@ -86,7 +86,7 @@ export async function logIn(
 ): Promise<Pick<SaslAuthenticateResponse, 'errorCode'> & Partial<SaslAuthenticateResponse>> {
   let response: { errorCode: number } = await client.call(saslHandshakeApi, { mechanism: login.mechanism })
   const exchange = saslExchange(login)
-  for (let step = await exchange.next(); response.errorCode === 0 && !step.done; ) {
+  for (let step = await exchange.next(); response.errorCode === 0 && !step.done;) {
     const next = await client.call(saslAuthenticateApi, { authBytes: step.value })
     response = next
     if (next.errorCode === 0) step = await exchange.next(next.authBytes)

@@ -111,7 +111,7 @@ export function write(
 /** Resolves to the values that a consumer with `read_committed` gets. */
 export async function readCommitted(client: Client, topic: string, partition: number): Promise<string[]> {
   const values: string[] = []
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const found = await fetchCommitted(client, topic, partition, offset)
     values.push(...found.values)
     if (found.nextOffset === offset) return values

@@ -72,7 +72,7 @@ test.each(['durable', 'os'])(
       const reader = (async () => {
         const consumer = await broker.connect()
         const table = new Map<string, string>()
-        for (let next = 0; ; ) {
+        for (let next = 0; ;) {
           const wasDone = isDone
           const read = await readTable(consumer, 'table', next)
           for (const [key, value] of read.table) table.set(key, value)

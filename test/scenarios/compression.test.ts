@@ -39,7 +39,7 @@ async function stored(client: Client, topic: string, partition: number): Promise
   const codecs: number[] = []
   const values: string[] = []
   // A response ends where the segment file does, and the next one has the batches in memory.
-  for (let end = 1; values.length < end; ) {
+  for (let end = 1; values.length < end;) {
     const { bytes, highWatermark } = await fetch(client, topic, partition, values.length)
     end = highWatermark
     for (let at = 0; at < bytes.length; at += bytes.readInt32BE(at + 8) + 12) {

@@ -90,7 +90,7 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     for (const partition of [0, 1, 2]) {
       for (let i = 0; i < 50; i++) await produce(client, 'lagging', partition, batch)
       const wanted = { maxWaitMs: 60_000, minBytes: 100_000, partitionMaxBytes: 100_000 }
-      for (let offset = 0; offset < 47; ) {
+      for (let offset = 0; offset < 47;) {
         const { bytes } = await fetch(client, 'lagging', partition, offset, wanted)
         expect(bytes.length).toBeGreaterThan(0)
         offset += recordsIn(bytes).length

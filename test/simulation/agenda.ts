@@ -14,7 +14,7 @@ export class Agenda {
   after(ms: number, action: () => void): void {
     const heap = this.#heap
     heap.push({ atMs: this.nowMs + ms, order: this.#order++, action })
-    for (let i = heap.length - 1; i > 0; ) {
+    for (let i = heap.length - 1; i > 0;) {
       const parent = (i - 1) >> 1
       if (!isBefore(heap[i]!, heap[parent]!)) return
       ;[heap[i], heap[parent]] = [heap[parent]!, heap[i]!]
@@ -40,7 +40,7 @@ export class Agenda {
     const last = heap.pop()!
     if (heap.length === 0) return first
     heap[0] = last
-    for (let i = 0; ; ) {
+    for (let i = 0; ;) {
       let least = i
       for (let child = 2 * i + 1; child <= 2 * i + 2 && child < heap.length; child++) {
         if (isBefore(heap[child]!, heap[least]!)) least = child

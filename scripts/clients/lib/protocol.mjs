@@ -63,7 +63,7 @@ export function linesByPartition({ file, partitions }) {
   const all = readFileSync(file)
   const lines = Array.from({ length: partitions }, () => [])
   let number = 0
-  for (let start = 0; start < all.length; ) {
+  for (let start = 0; start < all.length;) {
     const newline = all.indexOf(10, start)
     const end = newline < 0 ? all.length : newline
     lines[number++ % partitions].push(all.subarray(start, end))
@@ -101,7 +101,7 @@ export function recordsByPartition(records, { partitions }) {
 }
 
 function write(bytes) {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     try {
       at += writeSync(1, bytes, at)
     } catch (error) {

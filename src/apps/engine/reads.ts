@@ -213,7 +213,7 @@ const readSome = promisify(readDescriptor)
 
 /** The descriptor is a segment's, held for us: the shard does not close it meanwhile. */
 async function readWhole(descriptor: number, into: Buffer, position: number): Promise<void> {
-  for (let done = 0; done < into.length; ) {
+  for (let done = 0; done < into.length;) {
     const { bytesRead } = await readSome(descriptor, into, done, into.length - done, position + done)
     if (bytesRead === 0) throw new Error(`the segment ends before ${position + into.length}`)
     done += bytesRead

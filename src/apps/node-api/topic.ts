@@ -303,7 +303,7 @@ export class Topic<Value = Uint8Array | string> {
     const opening = this.#readsOf(partition, options)
     const reads = 'then' in opening ? await opening : opening
     try {
-      for (let offset = await firstOffset(reads, options.from, LATEST); !signal?.aborted; ) {
+      for (let offset = await firstOffset(reads, options.from, LATEST); !signal?.aborted;) {
         const { batches, nextOffset } = await reads.fetch(offset, bytesMax, signal)
         for (const batch of batches) {
           for (const record of batch) {

@@ -32,7 +32,7 @@ export function decompressSnappy(bytes: Uint8Array, bytesMax: number): Uint8Arra
   const blocks: Uint8Array[] = []
   let left = bytesMax
   // The Java library takes a rest that is shorter than a length for the end.
-  for (let at = HEADER_BYTES; at + 4 <= input.length; ) {
+  for (let at = HEADER_BYTES; at + 4 <= input.length;) {
     const length = input.readUInt32BE(at)
     if (length === MAGIC_START) {
       // Streams may be concatenated, each with its header.

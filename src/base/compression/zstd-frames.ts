@@ -41,7 +41,7 @@ export function measureZstd(bytes: Uint8Array): { frames: number; outputMax: num
     // A single-segment frame always has the content size, in place of the window.
     take(DICTIONARY_ID_BYTES[descriptor & 3]! + CONTENT_SIZE_BYTES[descriptor >> 6]!)
     if (!isSingle || descriptor >> 6 === 0) take(1)
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const block = input.readUIntLE(take(3), 3)
       const type = (block >> 1) & 3
       const length = block >> 3

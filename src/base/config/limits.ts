@@ -177,10 +177,7 @@ export const LIMITS = {
 } as const
 
 type LimitedSetting =
-  | 'millrace.arena.bytes'
-  | 'millrace.journal.bytes'
-  | 'socket.request.max.bytes'
-  | 'message.max.bytes'
+  'millrace.arena.bytes' | 'millrace.journal.bytes' | 'socket.request.max.bytes' | 'message.max.bytes'
 
 /** Asserts that the constants fit each other. Returns the problems of settings that don't fit them. */
 export function assertLimits(settings: Readonly<Record<LimitedSetting, number>>): string[] {

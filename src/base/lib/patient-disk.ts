@@ -137,7 +137,7 @@ export class PatientDisk implements Disk {
 
   /** Retries until a file descriptor is free, for at most DESCRIPTOR_WAIT_MS_MAX. */
   async #whenDescriptor<Result>(action: () => Promise<Result>): Promise<Result> {
-    for (let waitedMs = 0; ; ) {
+    for (let waitedMs = 0; ;) {
       try {
         return await action()
       } catch (error) {

@@ -40,9 +40,7 @@ export interface ErrorHandling<Local> {
 
 type Request = { readonly id: number; readonly method: string; readonly args: unknown[] }
 type Message =
-  | Request
-  | { readonly id: number; readonly result: unknown }
-  | { readonly id: number; readonly error: Error }
+  Request | { readonly id: number; readonly result: unknown } | { readonly id: number; readonly error: Error }
 
 /** The id of a notification. */
 const NO_ID = 0

@@ -169,7 +169,7 @@ function hasCode(error: unknown, codes: readonly string[]): boolean {
 }
 
 async function patiently<Result>(action: () => Promise<Result>, codes = IN_USE): Promise<Result> {
-  for (let waitedMs = 0; ; ) {
+  for (let waitedMs = 0; ;) {
     try {
       return await action()
     } catch (error) {

@@ -110,7 +110,7 @@ export class Arena extends ArenaView {
     const wanted = Math.max(1, Math.ceil(bytes / this.blockBytes))
     let first = from
     let free = 0
-    for (let block = from; block < end; ) {
+    for (let block = from; block < end;) {
       const blocks = this.#runBlocks[block]!
       if (this.#isHeld(block)) {
         block += blocks

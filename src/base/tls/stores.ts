@@ -95,7 +95,7 @@ function bestFirst(a: X509Certificate, b: X509Certificate): number {
 
 function chainOf(leaf: X509Certificate, certificates: readonly X509Certificate[]): X509Certificate[] {
   const chain = [leaf]
-  for (let last = leaf; chain.length < CHAIN_MAX && last.subject !== last.issuer; ) {
+  for (let last = leaf; chain.length < CHAIN_MAX && last.subject !== last.issuer;) {
     const isIssuer = (other: X509Certificate) =>
       !chain.includes(other) && last.checkIssued(other) && last.verify(other.publicKey)
     const [issuer] = certificates.filter(isIssuer).sort(bestFirst)

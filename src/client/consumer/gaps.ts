@@ -42,7 +42,7 @@ export class Gaps {
     if (this.#policies.get(topic)?.type === 'quiet') return NO_GAPS
     const view = new DataView(records.buffer, records.byteOffset, records.length)
     let gaps = NO_GAPS
-    for (let at = 0, expected = from; expected < to && at + BATCH_HEADER_BYTES <= records.length; ) {
+    for (let at = 0, expected = from; expected < to && at + BATCH_HEADER_BYTES <= records.length;) {
       const nextOffset = batchLastOffset(view, at) + 1
       // A batch without records only carries a reader over a gap.
       const gapEnd = Math.min(to, batchRecordCount(view, at) === 0 ? nextOffset : batchBaseOffset(view, at))

@@ -127,7 +127,7 @@ export function batchesOf(
   const aborts = new Aborts(aborted)
   let nextOffset = offset
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = bytes.length - at < BATCH_HEADER_BYTES ? 0 : batchBytes(view, at)
     const isWhole = length >= BATCH_HEADER_BYTES && at + length <= bytes.length
     const batch = bytes.subarray(at, at + length)

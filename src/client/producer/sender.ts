@@ -132,7 +132,7 @@ export class Sender implements LinkOwner {
     }
     const unready = this.#active.filter((each) => each.queue.oldest !== undefined && !this.#identity.isReady(each))
     if (unready.length > 0) this.#preparing ??= this.#prepare(unready)
-    for (const nowMs = realClock.nowMs(); ; ) {
+    for (const nowMs = realClock.nowMs(); ;) {
       const sent: PartitionWriter[] = []
       const others: PartitionWriter[] = []
       for (const writer of this.#active) (this.#offer(writer, nowMs) ? sent : others).push(writer)

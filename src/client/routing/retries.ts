@@ -73,7 +73,7 @@ export interface RetryPolicy {
 
 /** Repeats the attempt without a notice. Rejects with its last error. */
 export async function retrying<Result>(policy: RetryPolicy, attempt: () => Promise<Result>): Promise<Result> {
-  for (const beganMs = realClock.nowMs(); ; ) {
+  for (const beganMs = realClock.nowMs(); ;) {
     try {
       return await attempt()
     } catch (error) {

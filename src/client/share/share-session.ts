@@ -101,7 +101,7 @@ export class ShareSession {
     const records = recordsOf(topic, fetched)
     const acquired: Acquired[] = []
     for (const { firstOffset, lastOffset } of fetched.acquired) {
-      for (let offset = firstOffset; offset <= lastOffset; ) {
+      for (let offset = firstOffset; offset <= lastOffset;) {
         const lock = this.held.add(new Lock(fetched, offset, nowMs))
         lock.mayBeUncounted = this.#isExtended === true
         lock.mayIgnoreDelay = this.#mayIgnoreDelays

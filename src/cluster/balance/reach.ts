@@ -9,8 +9,7 @@ import type { Plan } from './plan.ts'
 
 /** The state is `unknown` while no peer has a result, and some peer is still expected to send one. */
 export type Reach =
-  | { readonly state: 'reached' | 'unknown' }
-  | { readonly state: 'unreached'; readonly failedPeerIds: readonly number[] }
+  { readonly state: 'reached' | 'unknown' } | { readonly state: 'unreached'; readonly failedPeerIds: readonly number[] }
 
 interface FailedPeer {
   readonly id: number

@@ -10,8 +10,7 @@ const CALLS_IN_FLIGHT_MAX = 64
 
 /** The coordinator's response, or why there is none. */
 export type CoordinatorResult<Response> =
-  | { readonly response: Response; readonly error: null }
-  | { readonly response: null; readonly error: ErrorCode }
+  { readonly response: Response; readonly error: null } | { readonly response: null; readonly error: ErrorCode }
 
 /** Calls to the coordinators of one internal topic. */
 export interface CoordinatorCalls {

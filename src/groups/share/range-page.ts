@@ -69,7 +69,7 @@ export class RangePage {
 function unpacked({ bytes, length, firstOffset: start }: Packed): StateBatch[] {
   reader.reset(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length, 0)
   const ranges: StateBatch[] = []
-  for (let lastOffset = start; ranges.length < length; ) {
+  for (let lastOffset = start; ranges.length < length;) {
     const firstOffset = lastOffset + reader.readVarlong()
     lastOffset = firstOffset + reader.readVarlong()
     const deliveryState = reader.readInt8()

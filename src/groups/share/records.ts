@@ -214,7 +214,7 @@ export class Records {
   takeDeadLetters(): DeadLetter[] {
     const { window } = this
     const ranges: Range<boolean>[] = []
-    for (let slot = 0; window.counts[State.Doomed]! > 0 && window.counts[State.Dying]! < DYING_MAX; ) {
+    for (let slot = 0; window.counts[State.Doomed]! > 0 && window.counts[State.Dying]! < DYING_MAX;) {
       slot = window.find(State.Doomed, slot)
       window.set(slot, State.Dying)
       addToRanges(ranges, window.offsets[slot]!, window.deliveryCounts[slot]!, window.timesMs[slot] === REJECTED)

@@ -113,7 +113,7 @@ export class Window {
       return slot
     }
     let low = this.#head
-    for (let high = slotCount; low < high; ) {
+    for (let high = slotCount; low < high;) {
       const middle = (low + high) >>> 1
       if (offsets[middle]! < offset) low = middle + 1
       else high = middle
@@ -178,7 +178,7 @@ export class Window {
   find(state: State, from: number): number {
     if (this.counts[state] === 0) return NO_SLOT
     const { states, slotCount } = this
-    for (let slot = Math.max(from, this.#head); slot < slotCount; ) {
+    for (let slot = Math.max(from, this.#head); slot < slotCount;) {
       const block = slot >> BLOCK_SHIFT
       const end = Math.min(slotCount, (block + 1) << BLOCK_SHIFT)
       if (this.#blockCounts[block * STATES + state] === 0) slot = end

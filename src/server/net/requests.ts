@@ -67,8 +67,7 @@ export type WriteBody = (writer: Writer) => void
  * response.
  */
 export type RequestFault =
-  | { readonly delay: Promise<unknown> }
-  | { respond(reader: Reader, apiVersion: number): WriteBody | null }
+  { readonly delay: Promise<unknown> } | { respond(reader: Reader, apiVersion: number): WriteBody | null }
 
 export interface RequestFaults {
   take(apiKey: number, caller: Caller): RequestFault | null

@@ -319,7 +319,7 @@ class CleaningPass {
     const reader = this.#world.readerOf?.(file) ?? file
     const buffer = new Uint8Array(Math.min(this.#bufferBytes, segment.bytes))
     try {
-      for (let position = 0; position < segment.bytes; ) {
+      for (let position = 0; position < segment.bytes;) {
         const run = await readWholeBatches(reader, position, segment.bytes, buffer)
         this.#readBytes += run.length
         await this.#world.throttle(run.length)

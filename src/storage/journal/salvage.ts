@@ -102,7 +102,7 @@ async function findWrites(
   const piece = new Uint8Array(Math.min(PIECE_BYTES, paddedLength(fileBytes)))
   const words = new Int32Array(piece.buffer)
   await withJournal(options, fileNumber, async (file) => {
-    for (let start = 0; start < fileBytes; ) {
+    for (let start = 0; start < fileBytes;) {
       const read = await readAround(file, piece, start)
       if (read < WRITE_HEADER_BYTES) return
       let at = 0
@@ -149,7 +149,7 @@ async function endsAfter(
 
 /** Like `replayJournal`. */
 export async function replaySalvage(visitor: SalvageVisitor, { writes, syncedSequence }: Salvage): Promise<void> {
-  for (let first = 0; first < writes.length; ) {
+  for (let first = 0; first < writes.length;) {
     let end = first
     while (writes[end]?.fileNumber === writes[first]!.fileNumber) end++
     const isTorn = await replayFile(visitor, writes.slice(first, end), syncedSequence)

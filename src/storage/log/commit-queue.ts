@@ -51,7 +51,7 @@ export class CommitQueue {
   /** Fails the waits that have timed out, among those for `offset` or less. */
   expire(nowMs: number, offset: number, error: number): void {
     let before: AwaitsOffset | null = null
-    for (let item = this.#first; item !== null && item.requiredOffset <= offset; ) {
+    for (let item = this.#first; item !== null && item.requiredOffset <= offset;) {
       const { next } = item
       if (item.deadlineMs > nowMs) before = item
       else {

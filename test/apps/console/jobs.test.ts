@@ -28,7 +28,7 @@ async function api(path: string, body?: object) {
 /** Follows the cursor to its end. */
 async function jobsOf(group: string, kind: JobKind): Promise<JobRow[]> {
   const all: JobRow[] = []
-  for (let at: string | null = ''; at !== null; ) {
+  for (let at: string | null = ''; at !== null;) {
     const page: Jobs = await api(`jobs?group=${group}&kind=${kind}&at=${at}`)
     expect(page).toMatchObject({ status: 200, problems: [] })
     all.push(...page.jobs)

@@ -5,7 +5,7 @@ import type { Message, Messages } from '../../../src/apps/console/records/respon
 /** Follows the cursor to its end. `get` resolves to the response for a path of the console's API. */
 export async function searchAll(get: (path: string) => Promise<Messages>, query: string) {
   const all = { messages: [] as Message[], covered: 0, problems: [] as string[] }
-  for (let at: string | null = ''; at !== null; ) {
+  for (let at: string | null = ''; at !== null;) {
     const found: Messages = await get(encodeURI(`messages?${query}&at=${at}`))
     expect(found).toMatchObject({ messages: expect.any(Array), ...(found.next === null && { remaining: 0 }) })
     all.messages.push(...found.messages)

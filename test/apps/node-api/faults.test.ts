@@ -42,7 +42,7 @@ test('a lone send leaves without a timer, and the sends of one turn share a requ
   const sent = topic.send({ value: 'lone' })
   await new Promise(setImmediate)
   // This thread runs no timer while the node's thread takes the request.
-  for (const endMs = Date.now() + 10_000; requests.hits === 3 && Date.now() < endMs; );
+  for (const endMs = Date.now() + 10_000; requests.hits === 3 && Date.now() < endMs;);
   expect(requests.hits).toBe(4)
   requests.cancel()
   await sent

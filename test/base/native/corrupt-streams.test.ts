@@ -17,7 +17,7 @@ const LIMITS = { frameBytesMax: 60_000, firstFrameBytesMax: 60_000 }
 /** Returns the frames that a reactor must find in a stream, and the reason for which the connection must end. */
 function split(stream: Buffer): { frames: string[]; reason: number } {
   const frames: string[] = []
-  for (let at = 0; at + 4 <= stream.length; ) {
+  for (let at = 0; at + 4 <= stream.length;) {
     const length = stream.readInt32BE(at)
     if (length < FRAME_BYTES_MIN || length > LIMITS.frameBytesMax) return { frames, reason: CLOSED_BAD_FRAME_LENGTH }
     at += 4 + length

@@ -37,7 +37,7 @@ test('a scan of corrupt batches follows their lengths, and never goes backwards'
   for (let round = 0; round < ROUNDS / 4; round++) {
     const bytes = Buffer.concat(Array.from({ length: 4 }, () => corrupted(batches[random(batches.length)]!, random)))
     const expected: Buffer[] = []
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       expected.push(bytes.subarray(at, at + 61))
       at += at + 61 > bytes.length ? 61 : Math.max(61, 12 + bytes.readUInt32BE(at + 8))
     }

@@ -202,7 +202,7 @@ describe.each([
         received++
       }
       const bytes = Buffer.concat(payloads.map(framed))
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const count = 1 + (random(3) === 0 ? random(20) : random(150_000))
         await written(client.socket, bytes.subarray(at, at + count))
         at += count

@@ -101,7 +101,7 @@ class Senders {
 
 function wholeFramesIn(stream: Buffer): string[] {
   const frames: string[] = []
-  for (let at = 0; at + 4 <= stream.length; ) {
+  for (let at = 0; at + 4 <= stream.length;) {
     const end = at + 4 + stream.readInt32BE(at)
     if (end > stream.length) break
     frames.push(stream.toString('utf8', at + 4, end))

@@ -41,7 +41,7 @@ function fileWith(bytes: Buffer, holeBytes = 0): number {
 
 /** Resolves once the shard has had its turns for whatever is ready. */
 async function ticks(shard: SmallShard, count = 3): Promise<void> {
-  for (const last = shard.ticks + count; shard.ticks < last; ) {
+  for (const last = shard.ticks + count; shard.ticks < last;) {
     const before = shard.ticks
     shard.waitMs = 1
     shard.flush()

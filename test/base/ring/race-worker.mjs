@@ -11,7 +11,7 @@ const roles = {
   /** Sends 1 … n, each in two words of its slot, in bursts, waiting for room. */
   send() {
     const writer = new RingWriter(ring)
-    for (let next = 1; next <= iterations; ) {
+    for (let next = 1; next <= iterations;) {
       for (let burst = 0; burst < 5 && next <= iterations && !writer.isFull(); burst++, next++) {
         const at = writer.claim()
         writer.words[at] = next

@@ -58,7 +58,7 @@ function server(reauthMs = 0) {
   const run = async (client: ClientLogin) => {
     await login.handshake(client.mechanism, 1)
     const exchange = saslExchange(client)
-    for (let step = await exchange.next(); ; ) {
+    for (let step = await exchange.next(); ;) {
       const response = await login.authenticate(step.value!)
       if (response.errorCode === None) step = await exchange.next(response.authBytes)
       if (response.errorCode !== None || step.done) return response

@@ -395,7 +395,7 @@ function expectPrefix(label: string, names: string[], tried: string[][], acknowl
 
 test('a start that fails leaves no file open, whatever it fails at', async () => {
   let failures = 0
-  for (let isThere = false; !isThere; ) {
+  for (let isThere = false; !isThere;) {
     const disk = new FakeDisk()
     let left = failures
     disk.fault = () => (left-- === 0 ? 'EIO' : null)

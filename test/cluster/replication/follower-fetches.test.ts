@@ -43,7 +43,7 @@ async function followed(durability = 'durable'): Promise<Followed> {
 async function lead({ change, near, topic, topicId }: TestPartition): Promise<[number, string[]]> {
   await change({ leader: 1, isr: [1] })
   const values: string[] = []
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const { highWatermark, bytes } = await fetch(near, topic, 0, offset, { topicId })
     const records = recordsIn(bytes)
     if (records.length === 0) return [highWatermark, values]

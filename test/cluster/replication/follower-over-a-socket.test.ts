@@ -99,7 +99,7 @@ test('a follower that waits is not woken by a new high watermark, but by the nex
     await write(partition, 'a')
     const waiting = fetch(spare, topic, 0, end, { ...FOLLOWER, topicId, maxWaitMs: LONG_MS })
     // Broker 3 was the last to lack the record. It keeps fetching until broker 2 has fetched too.
-    for (let highWatermark: unknown = 0; highWatermark !== end; ) {
+    for (let highWatermark: unknown = 0; highWatermark !== end;) {
       ;[, highWatermark] = await follow(partition, end, { replicaId: 3, replicaEpoch: -1 })
     }
     await write(partition, 'b')

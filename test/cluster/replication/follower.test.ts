@@ -13,7 +13,7 @@ function reconcile(local: Epochs, localEnd: number, leaders: Epochs, leadersEnd:
   const follower = LeaderEpochs.of(local)
   const leader = LeaderEpochs.of(leaders)
   const ends: number[] = []
-  for (let end = localEnd; ends.length < 10; ) {
+  for (let end = localEnd; ends.length < 10;) {
     const diverging = leader.divergence(follower.at(end - 1), end, leadersEnd)
     if (diverging === null) return ends
     const truncationOffset = truncationOffsetFor(follower, end, diverging)

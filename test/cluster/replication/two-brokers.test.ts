@@ -108,7 +108,7 @@ describe('a consumer in the rack of the follower', () => {
     const consumer = await two.connect()
     let isDone = false
     const reading = (async () => {
-      for (let offset = 80; !isDone; ) {
+      for (let offset = 80; !isDone;) {
         const { bytes } = await fetch(consumer, topic, 0, offset, { maxWaitMs: 100 })
         offset += recordsIn(bytes).length
       }

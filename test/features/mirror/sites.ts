@@ -88,7 +88,7 @@ export class Site {
   async batches(topic: string): Promise<string[]> {
     const found = [] as string[]
     const [start, end] = await this.range(topic)
-    for (let offset = start!; offset < end!; ) {
+    for (let offset = start!; offset < end!;) {
       const { bytes, errorCode } = await fetch(this.client, topic, 0, offset, { maxWaitMs: 100 })
       expect(errorCode).toBe(0)
       forEachBatch(bytes, (view, at) => {

@@ -121,7 +121,7 @@ test('a slow listener hears of every change, beside an async one that never ends
   const heard: number[] = []
   table.on('change', () => new Promise(() => undefined))
   table.on('change', ({ row }) => {
-    for (const endMs = performance.now() + 0.02; performance.now() < endMs; );
+    for (const endMs = performance.now() + 0.02; performance.now() < endMs;);
     heard.push(row!.value)
   })
   await Promise.all(upTo(30_000).map((i) => table.put(`${i % 50}`, i)))

@@ -89,7 +89,7 @@ test('the holes of a compacted log are counted, and do not hold back the start',
   await until(async () => (await fetchRecords(client, name, 0, 0))[0]!.offset === 2)
   const a = await member('a')
   const offsets: number[] = []
-  for (let accepted = [first]; offsets.at(-1) !== 39; ) {
+  for (let accepted = [first]; offsets.at(-1) !== 39;) {
     const fetched = await a.fetch(accepted, WAIT)
     offsets.push(...recordsOf(fetched).map(({ offset }) => offset))
     accepted = allOf(fetched, Accept)

@@ -26,7 +26,7 @@ test.each([
   for (let i = 0; i < 50; i++) void turns.run(SLICE_RECORDS, apply)
   while (counts.size < runs.length) {
     nowMs += tickMs
-    for (const { size } = counts; counts.size === size; ) await nextTurn()
+    for (const { size } = counts; counts.size === size;) await nextTurn()
   }
   expect([...counts.values()]).toEqual(runs)
   turns.close()

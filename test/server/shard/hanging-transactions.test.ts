@@ -31,7 +31,7 @@ function stage({ leader = 1 } = {}) {
   })
   /** Lets time pass, and returns what the metrics show. */
   const after = async (seconds: number) => {
-    for (const endMs = world.nowMs + seconds * SECOND_MS; world.nowMs < endMs; ) {
+    for (const endMs = world.nowMs + seconds * SECOND_MS; world.nowMs < endMs;) {
       world.nowMs += SECOND_MS
       held.run(world.nowMs)
       await new Promise(setImmediate)

@@ -13,7 +13,7 @@ export function work(random: Random) {
   const jobs = Array.from({ length: 30 }, () => ({ lockedUntilMs: 0, isDone: false, isAccepted: false }))
   const held = new HeldRecords()
   const running = new Map<Lock, number>()
-  for (let nowMs = 1; jobs.some(({ isAccepted }) => !isAccepted); ) {
+  for (let nowMs = 1; jobs.some(({ isAccepted }) => !isAccepted);) {
     ok(nowMs < 1e7, 'a job is never accepted')
     const isFrozen = random.chance(100)
     nowMs += isFrozen ? 2 * LOCK_MS : random.below(200)

@@ -141,7 +141,7 @@ function partsIn(disk: FakeDisk, path: string, runEpoch: number, generation: num
   const places: Place[] = []
   const bytes = disk.bytesOf(path)
   const copy = path.replace(/\d+$/, (number) => `${Number(number) ^ CHECKPOINT_SLOTS}`)
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const header = decodePartHeader(bytes.subarray(from), path, crc32c)
     if (header === null || header.runEpoch !== runEpoch || header.generation > generation) break
     const length = PART_HEADER_BYTES + header.bodyBytes
@@ -160,7 +160,7 @@ function writesIn(disk: FakeDisk, path: string): JournalWrite[] {
   const writes: JournalWrite[] = []
   const bytes = disk.bytesOf(path).slice()
   const words = new Int32Array(bytes.buffer)
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const header = decodeWriteHeader(words, position, bytes.length)
     const isWrite = header !== null && isTableIntact(bytes, words, position, header, crc32c)
     if (isWrite) writes.push({ path, position, ...header })

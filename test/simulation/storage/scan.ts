@@ -37,7 +37,7 @@ export function batchesIn(bytes: Uint8Array, path: string): readonly ScannedBatc
   if (known !== undefined) return known
   const batches: ScannedBatch[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = at + HEADER_BYTES > bytes.length ? 0 : view.getInt32(at + 8) + 12
     if (length < HEADER_BYTES || at + length > bytes.length) throw new Error(`${path}: no whole batch at ${at}`)
     if (crc32c(bytes, at + 21, length - 21, 0) !== view.getUint32(at + 17)) throw new Error(`${path}: bad CRC at ${at}`)

@@ -230,7 +230,7 @@ export class Process {
     const apiVersion = this.#version === 2 ? 12 : 11
     const produced = { topic, partition: number, apiVersion, transactionalId: this.id, ...this.#producer, batch }
     const untilMs = this.#host.nowMs + DELIVERY_MS
-    for (let isLost = false; ; ) {
+    for (let isLost = false; ;) {
       const error = await this.#await<number | null>((onResponse) =>
         this.#host.produce(partition, produced, onResponse),
       )

@@ -55,7 +55,7 @@ test('pieces of any length, some of them read twice, give the same checksums', (
   const random = seededRandom(2)
   for (let run = 0; run < 50; run++) {
     const sums = new BlockSums(bytes.length, crc32c)
-    for (let end = 0; end < bytes.length; ) {
+    for (let end = 0; end < bytes.length;) {
       const from = Math.max(0, end - (random() % 3000))
       end = Math.min(bytes.length, end + 1 + (random() % 40_000))
       sums.take(bytes.subarray(from, end), from)

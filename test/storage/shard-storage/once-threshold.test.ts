@@ -43,7 +43,7 @@ class Shard {
   }
 
   #repeat(ms: number, stepMicros: number, step: () => void): number {
-    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs;) {
       step()
       this.#nowMs += stepMicros / 1000
       this.threshold.run(this.#nowMs)

@@ -111,7 +111,7 @@ export async function scale({ check }: Report): Promise<void> {
   for (const what of ['a new broker', 'a leaving broker']) {
     const steps = model.planner.round(model.settings, model.play.nowMs, 0)
     const times = [] as number[]
-    for (let step: ReturnType<typeof steps.next> | undefined; !step?.done; ) {
+    for (let step: ReturnType<typeof steps.next> | undefined; !step?.done;) {
       const beganMs = performance.now()
       step = steps.next()
       times.push(performance.now() - beganMs)

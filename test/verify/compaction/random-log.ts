@@ -126,7 +126,7 @@ export function writeLargeLog(directory: string, random: () => number, startMs: 
     parts = []
     partBytes = 0
   }
-  for (let written = 0; written < bytes; ) {
+  for (let written = 0; written < bytes;) {
     if (partBytes === 0) bases.push(baseOffset)
     builder.begin({ baseOffset })
     for (let record = 0; record < 100; record++) {

@@ -162,7 +162,7 @@ export class ControllerHistory extends Choices {
       cordonedLogDirs: cordonedLogDirs === undefined ? this.oneOf([null, []]) : this.#some(logDirs),
     }
     // Kafka forgets a broker's metadata offset when its registration changes, until the next heartbeat.
-    for (let isChanged = true; isChanged; ) {
+    for (let isChanged = true; isChanged;) {
       const heartbeats = { ...request, currentMetadataOffset: this.#image.offset, ...fields }
       const records = await this.pair.call(brokerHeartbeatCodec, 2, heartbeats)
       isChanged = records.some(({ type }) => type === 'BrokerRegistrationChangeRecord')

@@ -175,7 +175,7 @@ export class Traffic {
 /** Reads a replica as a consumer, which checks every CRC. */
 async function recordsIn(client: Client, topic: string, isCommittedOnly: boolean): Promise<Placed[]> {
   const found: Placed[] = []
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const request = Object.assign(fetchRequest(topic, [[0, offset]], { maxWaitMs: 500 }), {
       isolationLevel: isCommittedOnly ? READ_COMMITTED : 0,
     })

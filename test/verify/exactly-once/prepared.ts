@@ -101,7 +101,7 @@ async function nextPrepared({ id, partition, client }: { id: number; partition: 
       { name: STATE_TOPIC, partitions: [{ partitionIndex: partition, currentLeaderEpoch: -1, timestamp: LATEST }] },
     ]
     const ends = await client.request(apis.listOffsets, { replicaId: -1, isolationLevel: 0, topics, timeoutMs: 0 })
-    for (let next = ends.topics[0]!.partitions[0]!.offset; ; ) {
+    for (let next = ends.topics[0]!.partitions[0]!.offset; ;) {
       const records = await fetchRecords(client, STATE_TOPIC, partition, next, WAIT_MS)
       const states = records.map(({ key, value }) => readStateRecord(key!, value)!)
       const lastStates = new Map(states.map(({ transactionalId, state }) => [transactionalId, state]))

@@ -24,7 +24,7 @@ export function startReader(brokers: Brokers, options: PartitionOptions, history
   }
 
   async function read(): Promise<string[]> {
-    for (let position = 0, failures = 0; ; ) {
+    for (let position = 0, failures = 0; ;) {
       const client = await leadership.connect(() => isStopped)
       if (client === null) return []
       const fetched = await withTimeout(client, fetch(client, topic, partition, position, BOUNDS)).catch(() => null)

@@ -90,7 +90,7 @@ export async function readPartition(
   onRecord: OnRecord,
   start = 0,
 ): Promise<number> {
-  for (let next = start, emptyResponses = 0; ; ) {
+  for (let next = start, emptyResponses = 0; ;) {
     const { highWatermark, bytes } = await fetch(client, topic, partition, next)
     if (next >= highWatermark) return highWatermark
     const end = forEachRecord(

@@ -32,7 +32,7 @@ export class ThreadWatch {
 
 export function heapBytes() {
   // One collection can release objects that only the next one frees.
-  for (let before = Number.POSITIVE_INFINITY; ; ) {
+  for (let before = Number.POSITIVE_INFINITY; ;) {
     globalThis.gc()
     const { heapUsed } = process.memoryUsage()
     if (heapUsed > before * 0.999) return heapUsed

@@ -87,7 +87,7 @@ export async function exampleService({ directory, say, check }: Report, isSmall:
     const beganMs = performance.now()
     const hasAll = async (table: string) => (await rowCount(`${table} WHERE id < ${count}`)) === count
     const isDone = async () => (await hasAll('ledger')) && (await hasAll('shipments'))
-    for (; performance.now() - beganMs < CATCH_UP_MS && !(await isDone()); ) await sleep(500)
+    for (; performance.now() - beganMs < CATCH_UP_MS && !(await isDone());) await sleep(500)
     const seconds = ((performance.now() - beganMs) / 1000).toFixed(0)
     check(
       service.isRunning && (await isDone()),

@@ -17,7 +17,7 @@ const SETTINGS = { 'millrace.stop.drains.max': -1, 'log.retention.ms': -1 }
 async function readPastHoles({ port }: BrokerProcess): Promise<number[]> {
   const client = await Client.connect(port)
   const values: number[] = []
-  for (let next = 0; ; ) {
+  for (let next = 0; ;) {
     const { errorCode, highWatermark, bytes } = await fetch(client, 'events', 0, next)
     if (errorCode !== 0) throw new Error(`a fetch at ${next} got error ${errorCode}`)
     const records = recordsIn(bytes).filter(({ offset }) => offset >= next)

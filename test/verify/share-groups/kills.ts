@@ -103,7 +103,7 @@ async function withKills(report: Report, records: number, rounds: number, option
 async function lettersOf(cluster: Cluster): Promise<Map<string, { value: string; isAtLimit: boolean }>> {
   const letters = new Map<string, { value: string; isAtLimit: boolean }>()
   for (const [index, leader] of (await leadersBy(cluster, 1, DEAD_LETTERS)).entries()) {
-    for (let from = 0, isDone = false; !isDone; ) {
+    for (let from = 0, isDone = false; !isDone;) {
       const records = await cluster.withClient(leader, (client) => fetchRecords(client, DEAD_LETTERS, index, from))
       for (const { value, headers } of records) {
         const [topic, partition, offset, group, , message] = headers.map((header) => `${Buffer.from(header.value!)}`)

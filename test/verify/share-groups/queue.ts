@@ -99,7 +99,7 @@ export class Queue {
   async produce(count: number, overMs = 0): Promise<void> {
     const { recordOf = (number: number) => ({ value: `${number}` }) } = this.#options
     const startedMs = performance.now()
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const length = Math.min(count - done, BATCH_RECORDS * this.ends.length)
       const numbers = Array.from({ length }, () => this.producedCount++)
       const batches = this.ends.map((_, partition) =>

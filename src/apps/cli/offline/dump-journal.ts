@@ -52,7 +52,7 @@ const KINDS: Readonly<Record<number, string>> = {
 export function dumpJournal(context: DumpContext, path: string): Promise<null> {
   return withFile(context.disk, path, async (file) => {
     const size = await file.size()
-    for (let position = 0; position < size; ) position += await dumpGroup(context, file, position, size)
+    for (let position = 0; position < size;) position += await dumpGroup(context, file, position, size)
     return null
   })
 }

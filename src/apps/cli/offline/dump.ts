@@ -143,7 +143,7 @@ function forEachPiece(
   return withFile(disk, path, async (file) => {
     const size = await file.size()
     const bytes = new Uint8Array(INDEX_ENTRIES_AT_ONCE * entryBytes)
-    for (let position = 0; position < size; ) {
+    for (let position = 0; position < size;) {
       const read = await file.read(bytes, position)
       const taken = onPiece(bytes.subarray(0, read)) * entryBytes
       position += taken

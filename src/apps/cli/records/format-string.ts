@@ -18,7 +18,7 @@ export function parseFormat(text: string): FormatPart[] {
       parts[parts.length - 1] = { literal: Buffer.concat([last.literal, bytes]) }
     else parts.push({ literal: bytes })
   }
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     TOKEN.lastIndex = at
     const [token, hex, escaped, plain, field] = TOKEN.exec(text)!
     at += token.length

@@ -98,7 +98,7 @@ async function list({ registry, words: [wanted], options: { deleted = false } }:
  */
 async function allVersions(registry: RegistryClient, query: string) {
   const found = new Map<string, Pick<Version, 'subject' | 'version' | 'id' | 'schemaType' | 'deleted'>>()
-  for (let offset = 0, before = -1; found.size > before; ) {
+  for (let offset = 0, before = -1; found.size > before;) {
     before = found.size
     const page = await registry.request<Version[]>(
       'GET',

@@ -18,7 +18,7 @@ export function forEachSequence(input: Uint8Array, onSequence: OnSequence): void
   const view = new DataView(input.buffer, input.byteOffset, input.length)
   const positions = new Int32Array(1 << HASH_BITS).fill(-1)
   let literalsFrom = 0
-  for (let at = 0; at + LAST_MATCH_BYTES < input.length; ) {
+  for (let at = 0; at + LAST_MATCH_BYTES < input.length;) {
     const word = view.getInt32(at)
     const hash = Math.imul(word, HASH_FACTOR) >>> (32 - HASH_BITS)
     const earlier = positions[hash]!

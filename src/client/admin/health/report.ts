@@ -137,15 +137,7 @@ export interface Broker {
 }
 
 export type NodeState =
-  | 'serves'
-  | 'fenced'
-  | 'unreachable'
-  | 'disk full'
-  | 'disk failed'
-  | 'silent'
-  | 'catching up'
-  | 'no vote'
-  | 'unknown'
+  'serves' | 'fenced' | 'unreachable' | 'disk full' | 'disk failed' | 'silent' | 'catching up' | 'no vote' | 'unknown'
 
 export interface NodeStatus {
   readonly node: number

@@ -76,12 +76,7 @@ export interface ChangeVotersRequest {
 }
 
 export type QuorumRequest =
-  | VoteRequest
-  | BeginEpochRequest
-  | EndEpochRequest
-  | FetchRequest
-  | FetchSnapshotRequest
-  | ChangeVotersRequest
+  VoteRequest | BeginEpochRequest | EndEpochRequest | FetchRequest | FetchSnapshotRequest | ChangeVotersRequest
 
 /** Every response carries an error code, and what its sender knows of the leader. */
 export interface ResponseBase {

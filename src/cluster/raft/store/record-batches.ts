@@ -26,7 +26,7 @@ export interface BatchContent {
 export function batchesIn(records: Uint8Array, crc32c: Crc32c, decoder: MetadataDecoder): LogBatch[] {
   const view = new DataView(records.buffer, records.byteOffset, records.byteLength)
   const batches: LogBatch[] = []
-  for (let at = 0; at + BATCH_HEADER_BYTES <= records.length; ) {
+  for (let at = 0; at + BATCH_HEADER_BYTES <= records.length;) {
     const length = batchBytes(view, at)
     if (length < BATCH_HEADER_BYTES) throw new Error('the leader sent a batch without a header')
     if (at + length > records.length) break

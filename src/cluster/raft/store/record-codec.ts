@@ -139,7 +139,7 @@ export class MetadataDecoder {
     else {
       this.cursor.reset(bytes, view, at, at + batchBytes(view, at))
       const recent = new Recent<DecodedRecord>()
-      for (let isMore = this.cursor.next(); isMore; ) isMore = this.readRun(bytes, view, records, repeats, recent)
+      for (let isMore = this.cursor.next(); isMore;) isMore = this.readRun(bytes, view, records, repeats, recent)
     }
     const withOffset = ([delta, what]: [number, string]) => [batchBaseOffset(view, at) + delta, what] as const
     return {

@@ -109,7 +109,7 @@ export class Changes {
   async #tell(listener: Listener, queue: ListenerQueue): Promise<void> {
     this.#queues.set(listener, queue)
     // The listener may be removed while its changes wait.
-    for (let isListening = true; isListening && queue.length > 0; ) {
+    for (let isListening = true; isListening && queue.length > 0;) {
       if (this.#usedMs > SLICE_MS) await nextTurn()
       else {
         const { key, row } = queue.take()!

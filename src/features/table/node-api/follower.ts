@@ -132,7 +132,7 @@ export class Follower {
       if (this.ended.aborted) return
       this.#tellStatus()
       this.#events.onStale(session.ended.reason)
-      for (let waitMs = RETRY_MS_MIN; this.#shown === session; ) {
+      for (let waitMs = RETRY_MS_MIN; this.#shown === session;) {
         await pause(waitMs, this.ended)
         if (this.ended.aborted) return
         await this.#load().catch((error) => {

@@ -60,7 +60,7 @@ export class Updates {
   }
 
   async #run({ key, get, refresh, storedOffset, change, put }: Update): Promise<PutResult> {
-    for (const deadlineMs = realClock.nowMs() + this.#timeoutMs; realClock.nowMs() < deadlineMs; ) {
+    for (const deadlineMs = realClock.nowMs() + this.#timeoutMs; realClock.nowMs() < deadlineMs;) {
       // The function may refuse the very value that this update has stored before.
       const offset = storedOffset()
       if (offset !== null) return { offset, isDuplicate: true }

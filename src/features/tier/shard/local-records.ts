@@ -39,7 +39,7 @@ export async function findCopiedRuns(
 }
 
 async function hasRecordsIn(log: PartitionLog, { from, to }: OffsetRange, options: LocalReadOptions): Promise<boolean> {
-  for (let offset = from; ; ) {
+  for (let offset = from; ;) {
     offset = Math.max(offset, log.localStartOffset)
     if (offset >= Math.min(to, log.endOffset)) return false
     const segmentEndOffset = log.endOffsetOf(log.segmentOf(offset))

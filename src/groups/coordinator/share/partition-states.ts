@@ -153,7 +153,7 @@ export class PartitionStates {
     const { snapshotEpoch, stateEpoch, createdMs: createTimestamp, batches } = state
     const logOffset = this.#options.logEndOffset()
     if ((logOffset - state.neededOffset) * RANGES_PER_KEPT_RECORD < batches.count) return
-    for (let offset = 0; this.get(state.key) === state && state.snapshotEpoch === snapshotEpoch; ) {
+    for (let offset = 0; this.get(state.key) === state && state.snapshotEpoch === snapshotEpoch;) {
       const stateBatches = batches.from(offset, this.#updateRangesMax(state))
       if (stateBatches.length === 0) {
         state.neededOffset = logOffset

@@ -47,7 +47,7 @@ export class Pruning {
         this.#states.hasChanged = true
         return this.#endRound()
       }
-      for (let bytes = 0; bytes < SLICE_BYTES; ) {
+      for (let bytes = 0; bytes < SLICE_BYTES;) {
         const { done, value } = rest.next()
         if (done) return this.#endRound()
         bytes += value

@@ -94,7 +94,7 @@ export class Lists {
 
 /** Scans one slice. Returns whether the response has been sent. */
 function scanSlice({ remaining, isListed, costOf, found, respond }: Listing): boolean {
-  for (let cost = 0; cost < STEP_COST; ) {
+  for (let cost = 0; cost < STEP_COST;) {
     const next = remaining.next()
     if (next.done) {
       respond(ErrorCode.None, found)

@@ -125,7 +125,7 @@ export class Strays {
 
   async #removeInTime(): Promise<void> {
     const { env, time, directories, log } = this.#options
-    for (let left = 1, sleptMs = 0; left > 0; ) {
+    for (let left = 1, sleptMs = 0; left > 0;) {
       await env.clock.sleep(CHECK_INTERVAL_MS)
       if (this.#isClosed) return
       left = 0

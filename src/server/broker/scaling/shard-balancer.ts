@@ -76,7 +76,7 @@ export class ShardBalancer {
   async #run(): Promise<void> {
     const { clock, lightMsMin } = this.#options
     this.#measure()
-    for (let pauseMs = MEASURE_MS; ; ) {
+    for (let pauseMs = MEASURE_MS; ;) {
       await clock.sleep(Math.min(pauseMs, Math.max(1, lightMsMin)))
       if (this.#isClosed) return
       const working = this.#work()

@@ -45,7 +45,7 @@ export function repartitioned(job: RepartitionJob, crc32c: Crc32c): Map<number, 
     codec = batchCompression(viewOf(batch), 0)
     const bytes = decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
     const baseTimestamp = batchBaseTimestamp(viewOf(bytes), 0)
-    for (cursor.reset(bytes, viewOf(bytes), 0, bytes.length); cursor.next(); ) {
+    for (cursor.reset(bytes, viewOf(bytes), 0, bytes.length); cursor.next();) {
       const { keyOffset, keyLength, recordEnd, bodyLength, timestampDelta } = cursor
       const hashed = hashOfKey(hash, bytes, keyOffset, keyLength)
       const target = hashed === UNPLACED ? partition : hashed % partitionCount

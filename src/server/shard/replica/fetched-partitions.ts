@@ -219,7 +219,7 @@ export class FetchedPartitions {
   }
 
   #dequeue(countMax: number): void {
-    for (let count = 0; count < countMax && this.#queue.length > 0; ) {
+    for (let count = 0; count < countMax && this.#queue.length > 0;) {
       const partition = this.#queue.shift()!
       partition.isQueued = false
       if (partition.isGone) continue

@@ -88,7 +88,7 @@ export class FollowerAppends {
   ): ErrorCode {
     const end = offset + length
     const before = log.endOffset
-    for (let from = offset; from < end; ) {
+    for (let from = offset; from < end;) {
       this.#run[0] = 0
       this.#run[1] = from
       this.#run[2] = end - from

@@ -142,7 +142,7 @@ export class FollowerChanges {
   /** Whether a transaction marker is among the valid batches that lie in the arena from `offset` on. */
   hasMarker(offset: number, length: number): boolean {
     const { view } = this.#options.arena
-    for (let at = offset; at + BATCH_HEADER_BYTES <= offset + length; ) {
+    for (let at = offset; at + BATCH_HEADER_BYTES <= offset + length;) {
       if (batchIsControl(view, at)) return true
       at += Math.max(BATCH_HEADER_BYTES, batchBytes(view, at))
     }

@@ -135,7 +135,7 @@ export class BatchCursor {
    */
   async copyOf(offset: number): Promise<Uint8Array | null> {
     const log = this.#log
-    for (let from = Math.max(offset, log.logStartOffset); from < log.endOffset; ) {
+    for (let from = Math.max(offset, log.logStartOffset); from < log.endOffset;) {
       if (this.#isClosed || log.isClosed) throw new Error('the share partition is closed')
       if (from >= log.drainedOffset) {
         const { arena, offset, length } = log.tail!.at(log.tail!.indexOf(from))

@@ -97,7 +97,7 @@ export class DeadLetters {
 
   async #drain(source: DeadLetterSource, queue: DeadLetter[]): Promise<void> {
     this.#queues.set(source, queue)
-    for (let retryMs = RETRY_MS_MIN; queue.length > 0 && !source.isDropped(); ) {
+    for (let retryMs = RETRY_MS_MIN; queue.length > 0 && !source.isDropped();) {
       const result = await this.#attempt(source, queue).catch((error: Error) => error.message)
       if (source.isDropped()) break
       if (typeof result === 'number') {
@@ -202,7 +202,7 @@ export class DeadLetters {
 function takeFirst(queue: DeadLetter[], count: number): OffsetRange[] {
   const taken: OffsetRange[] = []
   let wholeCount = 0
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     const letter = queue[wholeCount]!
     const lastOffset = Math.min(letter.lastOffset, letter.firstOffset + left - 1)
     taken.push({ firstOffset: letter.firstOffset, lastOffset })

@@ -36,7 +36,7 @@ export class Tokens {
 
   /** Returns the token after `next`. */
   second(): string {
-    for (TOKEN.lastIndex = this.#end; TOKEN.lastIndex < this.#text.length; ) {
+    for (TOKEN.lastIndex = this.#end; TOKEN.lastIndex < this.#text.length;) {
       const [, token] = TOKEN.exec(this.#text)!
       if (token !== undefined) return token
     }
@@ -100,7 +100,7 @@ export class Tokens {
     }
     const outer = this.#depth
     let text = this.take()
-    for (let last = text; this.#depth > outer; ) {
+    for (let last = text; this.#depth > outer;) {
       const token = this.isAtString ? quoted(this.bytes()) : this.take() || this.expected("'}'")
       text += /^[:,;./\]]$/.test(token) || /^[-./[]$/.test(last) ? token : ` ${token}`
       last = token

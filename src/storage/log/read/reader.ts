@@ -118,7 +118,7 @@ export class LogReader {
     onTable: (tables: SliceTables) => void,
   ): Promise<boolean> {
     // Compaction may have emptied the rest of a segment, or replaced the segment meanwhile.
-    for (let from = offset; !log.isClosed && offset >= log.localStartOffset; ) {
+    for (let from = offset; !log.isClosed && offset >= log.localStartOffset;) {
       const segment = log.segmentOf(from)
       if (log.readableFrom(from) > from) throw new UnreadableOffsetError(segment, from)
       if (from < segment.baseOffset && log.hasGaps) {

@@ -107,7 +107,7 @@ export class GradualRemovals {
         if (clock.nowMs() - atMs > READER_WAIT_MS_MAX || !(await this.#mayWait())) return
         await clock.sleep(READER_RETRY_MS)
       }
-      for (let steps = Math.ceil(bytes / STEP_BYTES); steps > 0 && (await this.#mayWait()); ) {
+      for (let steps = Math.ceil(bytes / STEP_BYTES); steps > 0 && (await this.#mayWait());) {
         const haste = Math.ceil(this.#count / FILES_A_STEP)
         steps = Math.max(0, steps - haste)
         const beganMs = clock.nowMs()

@@ -181,7 +181,7 @@ export class LogCopy {
       const target = await disk.open(`${path}/${name}`, 'write')
       try {
         if ((await target.size()) > start) await target.truncate(start)
-        for (let at = start; end === null || at < end; ) {
+        for (let at = start; end === null || at < end;) {
           const wanted = this.#buffer.subarray(0, Math.min(BUFFER_BYTES, (end ?? Number.POSITIVE_INFINITY) - at))
           const count = await source.read(wanted, at)
           if (count < wanted.length && end !== null) throw new DiskError('read', source.path, 'ENODATA')

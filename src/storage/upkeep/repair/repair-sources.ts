@@ -97,7 +97,7 @@ export class RepairSources {
 
   /** Whether a copy of the range would get anything. It costs a few requests. */
   async haveSomeOf(range: OffsetRange): Promise<boolean> {
-    for (let from = Math.max(range.from, this.#log.localStartOffset); from < range.to; ) {
+    for (let from = Math.max(range.from, this.#log.localStartOffset); from < range.to;) {
       this.#signal.throwIfAborted()
       const wanted = { from, to: range.to }
       if ((await this.#copySome(wanted, this.#firstBaseOffsetOf(range), async () => undefined)) > from) return true
@@ -108,7 +108,7 @@ export class RepairSources {
 
   /** Whether the replicas give the range intact, as far as it is committed. It is transferred for that, and dropped. */
   async haveAllOf(range: OffsetRange): Promise<boolean> {
-    for (let from = range.from; from < range.to; ) {
+    for (let from = range.from; from < range.to;) {
       this.#signal.throwIfAborted()
       const wanted = { from, to: Number.POSITIVE_INFINITY }
       from = await this.#copySome(wanted, 0, async () => undefined, ['committed'])

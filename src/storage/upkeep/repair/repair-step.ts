@@ -70,7 +70,7 @@ export class RepairStep {
     const log = this.#log
     await endCleaning(log)
     const { leaderEpoch } = log.partition
-    for (let answers: Answers = {}; ; ) {
+    for (let answers: Answers = {}; ;) {
       this.#signal.throwIfAborted()
       if (log.damage?.isEmpty !== false) return COPYING
       if (log.partition.leaderEpoch !== leaderEpoch || log.isTruncating) return WAITING
@@ -146,7 +146,7 @@ export class RepairStep {
   async #findFillable(holes: readonly OffsetRange[], sources: RepairSources): Promise<number | null> {
     const log = this.#log
     for (const hole of holes) {
-      for (let from = Math.max(hole.from, log.segments[0]!.baseOffset); from < Math.min(hole.to, log.endOffset); ) {
+      for (let from = Math.max(hole.from, log.segments[0]!.baseOffset); from < Math.min(hole.to, log.endOffset);) {
         const segment = log.segmentOf(from)
         const to = Math.min(hole.to, log.endOffsetOf(segment))
         if (await sources.haveSomeOf({ from, to })) return segment.baseOffset

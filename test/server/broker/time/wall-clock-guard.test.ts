@@ -55,7 +55,7 @@ class Machine {
   /** Lets `ms` pass, and returns the largest lead seen meanwhile. */
   pass(ms: number, everyMs = 5 * MINUTE): number {
     let ahead = Number.NEGATIVE_INFINITY
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += Math.min(everyMs, endMs - this.nowMs)
       ahead = Math.max(ahead, this.lead())
     }

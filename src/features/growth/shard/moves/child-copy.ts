@@ -173,7 +173,7 @@ export class ChildCopy {
     const log = this.#log
     const { clock } = this.#host.core
     let deadlineMs = clock.nowMs() + RETRY_MS
-    for (let at = 0; at < run.byteLength; ) {
+    for (let at = 0; at < run.byteLength;) {
       if (!this.#mayAppend || clock.nowMs() >= deadlineMs)
         throw new Error(`a batch of ${batchBytes(run, at)} bytes finds no room: see millrace.arena.bytes`)
       if (isOpen(log)) {

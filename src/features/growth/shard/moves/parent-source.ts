@@ -109,7 +109,7 @@ export class ParentSource {
     const batches: Uint8Array[] = []
     const cursor = new AwaitedCursor(log, this.#options)
     try {
-      for (let offset = fromOffset, bytes = 0; ; ) {
+      for (let offset = fromOffset, bytes = 0; ;) {
         if (!this.#isLeading) return failure(ErrorCode.NotLeaderOrFollower)
         offset = Math.max(offset, log.logStartOffset)
         if (offset >= toOffset || bytes >= READ_BYTES) return { batches, offset }

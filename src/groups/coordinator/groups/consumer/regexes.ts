@@ -130,7 +130,7 @@ export class Regexes {
       const { names, pattern } = job.work
       // Apache Kafka may have accepted an expression that is too large here. It keeps the topics that it has.
       let isDone = pattern === null
-      for (let work = 0; work < SLICE_WORK && !isDone; ) {
+      for (let work = 0; work < SLICE_WORK && !isDone;) {
         const next = names.next()
         if (next.done) isDone = true
         else {

@@ -66,7 +66,7 @@ export function repartitionSizes({ subtopologies }: Topology, existing: CountOf)
     .flatMap((each) => each.repartitionSourceTopics)
     .filter(({ partitions }) => partitions !== 0)
   const sizes = new Map(fixed.map(({ name, partitions }) => [name, partitions]))
-  for (let waiting = subtopologies; ; ) {
+  for (let waiting = subtopologies; ;) {
     const unsized = waiting.filter(({ sourceTopics, repartitionSourceTopics, repartitionSinkTopics }) => {
       const size = largest([
         ...sourceTopics.map(existing),

@@ -227,7 +227,7 @@ async function batchesOf(side: Side, topic: string): Promise<Map<string, string>
     partitionsOf(client, topic),
   )) {
     await withClient({ port: side.portOf(leaderId) }, async (client) => {
-      for (let offset = 0, end = 1; offset < end; ) {
+      for (let offset = 0, end = 1; offset < end;) {
         const { bytes, data } = await fetchWithinQuota(client, fetchRequest(topic, [[partition, offset]]))
         throwIfError(data.errorCode)
         end = data.highWatermark

@@ -41,7 +41,7 @@ export async function playFaults(report: Report, network: TestNetwork, seed: num
   const stage = new Stage(network, await startNodes(report.directory, network), 'faults')
   const judged = await judge(stage, async () => {
     const workload = await Workload.start(stage, ofLanes)
-    for (const names = Object.keys(FAULTS); names.length > 0; ) {
+    for (const names = Object.keys(FAULTS); names.length > 0;) {
       const name = names.splice(choices.below(names.length), 1)[0]!
       const node = await chooseLeader(stage, choices)
       await workload.untilStored(putCount)

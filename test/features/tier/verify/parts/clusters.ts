@@ -46,7 +46,7 @@ async function uploadedOf(cluster: Cluster, partition: number) {
   const tierEnd = async () => (await offsetAt(client, TOPIC, partition, -6, { version: 11 })).offset
   await until(async () => (await tierEnd()) > 0)
   const end = await tierEnd()
-  for (let offset = 0; offset < end; ) {
+  for (let offset = 0; offset < end;) {
     const { bytes, errorCode } = await fetch(client, TOPIC, partition, offset, { maxWaitMs: 500 })
     if (errorCode !== 0) throw new Error(`fetch: error ${errorCode}`)
     forEachBatch(bytes, (view, at, length) => {
