@@ -265,7 +265,7 @@ export class BrokerMetrics {
     const { shards, stateTimeoutMs } = this.#options
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<null>((resolve) => {
-      timer = setTimeout(resolve, stateTimeoutMs, null)
+      timer = setTimeout(() => resolve(null), stateTimeoutMs)
     })
     try {
       const results: (Result | null)[] = []
