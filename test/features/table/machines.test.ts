@@ -1,6 +1,7 @@
 // The pure parts of tables, each against a model or a history.
 import { expect, test } from 'vitest'
 import { CommittedRecords } from '../../../src/features/table/admin/committed-records.ts'
+import { LeaderClock } from '../../../src/features/table/admin/partition-ends.ts'
 import { bitsOf, conditionBytes, conditionIn } from '../../../src/features/table/model/condition.ts'
 import { Put } from '../../../src/features/table/node-api/put.ts'
 import { Turns } from '../../../src/features/table/node-api/put-batch.ts'
@@ -117,4 +118,11 @@ test('refused keys go again without newcomers, and after a second refusal in hal
   turns.onRefused([...'abcd'] as never, 2)
   add('f')
   expect([take(), take(), take(), take(), turns.isEmpty]).toEqual(['e', 'ab', 'cd', 'f', true])
+})
+
+test("of two readings of a leader's clock the later question counts, whichever response comes last", () => {
+  const askedFirst = new LeaderClock(5000, 1)
+  const askedLast = new LeaderClock(4000, 2)
+  expect(askedFirst.orLater(askedLast)).toBe(askedLast)
+  expect(askedLast.orLater(askedFirst)).toBe(askedLast)
 })

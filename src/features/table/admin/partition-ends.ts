@@ -26,15 +26,26 @@ export interface PartitionEnd extends Omit<LeaderFacts, 'leaderMs'> {
 /** Tells a leader's time, never ahead of it. Without `tableFacts` it is this machine's. */
 export class LeaderClock {
   readonly isLeaders: boolean
+  readonly #askedMs: number
   readonly #distanceMs: number
 
-  constructor(leaderMs: number | undefined) {
+  /** The leader was asked for its time at `askedMs`, by this machine's monotonic clock. */
+  constructor(leaderMs: number | undefined, askedMs: number) {
     this.isLeaders = leaderMs !== undefined
+    this.#askedMs = askedMs
     this.#distanceMs = (leaderMs ?? realClock.wallMs()) - realClock.nowMs()
   }
 
   nowMs(): number {
     return realClock.nowMs() + this.#distanceMs
+  }
+
+  /**
+   * Returns the clock that was asked for later. A clock lags by the time that its response took, so it is only sure to
+   * have passed its own question. By an earlier one, a row that had expired before a put could still be in its way.
+   */
+  orLater(other: LeaderClock): LeaderClock {
+    return other.#askedMs >= this.#askedMs ? other : this
   }
 }
 
@@ -52,12 +63,14 @@ export async function partitionEnds(leaders: TopicLeaders, query: EndsQuery): Pr
     const startOf = new Map(starts.map(({ partition, offset }) => [partition, offset]))
 
     const mark = leader.supports('tableConditions') ? CURRENT_END : LATEST
+    const askedMs = realClock.nowMs()
     for (const { partition, errorCode, offset, timestamp, facts } of await offsetsAt(leader, wanted, mark)) {
       throwIfError(errorCode)
       if (mark === CURRENT_END && timestamp !== (query.partitionCount ?? timestamp))
         throw new RefusedError(ErrorCode.LeaderNotAvailable, `a leader has ${timestamp} partitions of it`)
       const { leaderMs, start = startOf.get(partition), lossMs = 0 } = factsIn(facts) ?? {}
-      if (start !== undefined) ends.set(partition, { start, end: offset, lossMs, clock: new LeaderClock(leaderMs) })
+      const clock = new LeaderClock(leaderMs, askedMs)
+      if (start !== undefined) ends.set(partition, { start, end: offset, lossMs, clock })
     }
     if (!partitions.every((partition) => ends.has(partition))) throwIfError(ErrorCode.UnknownTopicOrPartition)
   }
