@@ -2,7 +2,7 @@ import type { ClientDriver } from '../lib/client.ts'
 import { ALL_STRATEGIES, PROGRAM_DEFAULTS } from '../lib/client.ts'
 import { node24, npmPackages, placeProgram } from '../lib/node-programs.ts'
 
-const VERSION = '2.12.1'
+const VERSION = '2.20.0'
 
 export default {
   ...PROGRAM_DEFAULTS,
