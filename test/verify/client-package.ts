@@ -145,7 +145,7 @@ async function checkTypes(manager: string, cwd: string, { check }: Report): Prom
     // @ts-expect-error
     connect({})`
   for (const name of ['typed.mts', 'typed.cts']) writeFileSync(join(cwd, name), source)
-  const types = ['--types', 'node', '--typeRoots', join(ROOT, 'node_modules/@types')]
+  const types = ['--typeRoots', join(ROOT, 'node_modules/@types')]
   const options = ['--noEmit', '--strict', '--module', 'node16', '--target', 'es2023', ...types]
   const compiler = join(ROOT, 'node_modules/typescript/bin/tsc')
   await runToEnd([process.execPath, compiler, ...options, 'typed.mts', 'typed.cts'], { cwd, timeoutSeconds: 600 })

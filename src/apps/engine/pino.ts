@@ -4,6 +4,9 @@
  * @module millrace/pino
  */
 
+// Since version 6, TypeScript loads Node's types only where something asks for them.
+/// <reference types="node" preserve="true" />
+
 // It runs on pino's transport worker, with the whole engine (`shards: 0`), so the program that logs does none of the
 // work. A line is stored as it is, without its newline.
 //

@@ -5,6 +5,9 @@
  * @module millrace/client
  */
 
+// Since version 6, TypeScript loads Node's types only where something asks for them.
+/// <reference types="node" preserve="true" />
+
 export type { KeyHash } from '../../base/model/key-hashes.ts'
 export * as apis from '../../client/apis.ts'
 export { Client, type ClientOptions } from '../../client/client.ts'

@@ -52,10 +52,11 @@ export interface HandleTrace {
   readonly error?: unknown
 }
 
+// Node's typings have swapped the two parameters in later versions, so both are the same here.
 /** @internal */
-export const sendChannel: TracingChannel<unknown, SendTrace> = tracingChannel('millrace:send')
+export const sendChannel: TracingChannel<SendTrace, SendTrace> = tracingChannel('millrace:send')
 /** @internal */
-export const handleChannel: TracingChannel<unknown, HandleTrace> = tracingChannel('millrace:handle')
+export const handleChannel: TracingChannel<HandleTrace, HandleTrace> = tracingChannel('millrace:handle')
 
 /** @internal */
 export interface TracedServer {

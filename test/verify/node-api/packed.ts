@@ -7,11 +7,13 @@ import { startBroker } from '../../kit/broker-process.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
 import { run } from '../../kit/run.ts'
 import type { Report } from '../lib/verify.ts'
-import { installTarball, MANIFEST } from './tarball.ts'
+import { installTarball } from './tarball.ts'
+
+/** A new project has the latest of both. The script `client-package` tries the oldest typings. */
+const TOOLS = ['typescript@7.1.2', '@types/node@26.6.13']
 
 export async function packed({ directory: cwd, check }: Report): Promise<void> {
-  const tools = ['typescript', '@types/node'].map((name) => `${name}@${MANIFEST.devDependencies[name]}`)
-  await installTarball(cwd, tools)
+  await installTarball(cwd, TOOLS)
   rmSync(join(cwd, 'node_modules/millrace/prebuilds'), { recursive: true, force: true })
 
   const broker = await startBroker({ directory: join(cwd, 'broker') })
