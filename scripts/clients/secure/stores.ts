@@ -37,7 +37,9 @@ export class Stores {
 
   /** Its name is `ca`, and its stores have no key. */
   async createAuthority(): Promise<void> {
-    await this.#run('openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=authority -keyout ca.key -out ca.pem')
+    // Since 3.13, Python refuses an authority that does not name its key's usage.
+    const fields = '-days 2 -subj /CN=authority -addext keyUsage=critical,keyCertSign'
+    await this.#run(`openssl req -x509 -newkey rsa:2048 -nodes ${fields} -keyout ca.key -out ca.pem`)
     for (const type of ['JKS', 'PKCS12']) {
       await this.#run(
         `keytool -importcert -noprompt -file ca.pem -keystore ca.${type} -storetype ${type} -storepass ${PASSWORD}`,
