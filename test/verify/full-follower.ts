@@ -31,11 +31,16 @@ await verify('full-follower', {}, ({ small }, { directory, check }) =>
     const { isrNodes } = (await partitionsBy(cluster, 1, 'orders'))[0]!
     check(!isrNodes.includes(FOLLOWER), `the others have accepted ${megabytes(RECORDS * VALUE.length)} without it`)
 
-    const free: number[] = []
-    for (let i = 0; i < (small ? 2 : 3); i++) {
+    const restart = async () => {
       await cluster.kill(FOLLOWER)
       await cluster.start(FOLLOWER)
       await sleep(2000)
+    }
+    // The first start on the full disk ends two shards, and fetches into their reserve. The next one drains that.
+    await restart()
+    const free: number[] = []
+    for (let i = 0; i < (small ? 2 : 3); i++) {
+      await restart()
       free.push(freeBytes())
     }
     check(free[0]! - free.at(-1)! < VALUE.length, `it restarts and fetches nothing: ${free.map(megabytes)} are free`)
