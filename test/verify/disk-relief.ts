@@ -78,8 +78,11 @@ await verify('disk-relief', {}, async (_, { directory, check }) => {
   await millrace('cluster', 'balance', 'resume')
 
   fillTo(1, 0.68)
-  fillTo(0, 0.75)
-  await until(async () => (await sentCount()) > 0, RELIEF_MS_MAX)
+  // The space of the moved replica returns over some seconds, and could take the disk below its limit again.
+  await until(async () => {
+    fillTo(0, 0.75)
+    return (await sentCount()) > 0
+  }, RELIEF_MS_MAX)
   check(true, 'when the second disk has no room either, replicas go to the other broker')
   client.close()
   await cluster.close()
