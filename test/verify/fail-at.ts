@@ -3,7 +3,7 @@
 //
 //   EIO      The broker exits and logs why. It does not retry a failed fsync. The next start has all that was
 //            acknowledged. Only a file that can be made anew, and does not open, is replaced without an exit.
-//            A failed note of the trusted time is only logged, since the last note stays.
+//            A failed write of the file millrace-trusted-time is only logged, since the old file stays.
 //   ENOSPC   All later calls that need space fail too. The broker stays readable, and completes its work without a
 //            restart once there is space. A start exits and logs why, unless only journal files are missing. A stop
 //            exits with code 0.
@@ -66,10 +66,10 @@ async function expectFailure({ faults, broker, acting }: Run): Promise<string | 
   await acting
   if (faults.hit === null) return null
   const exit = await orTimeout(broker.exited)
+  if (faults.retriedSyncs > 0) return 'a failed fsync was retried'
   if (exit === 'timeout' && isOpeningOfSpareFile(faults.hit)) return null
   if (exit === 'timeout' && faults.hit.path.includes('millrace-trusted-time')) return null
   if (exit !== 1) return `exit: ${exit}`
-  if (faults.retriedSyncs > 0) return 'a failed fsync was retried'
   return /: (EIO|ENOSPC)/.test(broker.log) ? null : `the log does not say why it exited:\n${broker.log}`
 }
 
