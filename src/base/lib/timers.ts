@@ -4,7 +4,7 @@ export const { clearImmediate, clearInterval, clearTimeout, setImmediate, setInt
 export const { nextTick } = process
 const startTimer = globalThis.setTimeout
 
-/** The time until a deadline is negative once it has passed. Since version 21, Node prints a warning for that. */
+/** The time until a deadline is negative once it has passed. Node 26 prints a warning for such a delay. */
 export function setTimeout(onDue: (nothing?: undefined) => void, ms: number): NodeJS.Timeout {
   return startTimer(onDue, Math.max(0, ms))
 }

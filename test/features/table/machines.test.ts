@@ -120,7 +120,7 @@ test('refused keys go again without newcomers, and after a second refusal in hal
   expect([take(), take(), take(), take(), turns.isEmpty]).toEqual(['e', 'ab', 'cd', 'f', true])
 })
 
-test("of two readings of a leader's clock the later question counts, whichever response comes last", () => {
+test("of two readings of a leader's clock the later request counts, whichever response comes last", () => {
   const askedFirst = new LeaderClock(5000, 1)
   const askedLast = new LeaderClock(4000, 2)
   expect(askedFirst.orLater(askedLast)).toBe(askedLast)

@@ -41,8 +41,8 @@ export class LeaderClock {
   }
 
   /**
-   * Returns the clock that was asked for later. A clock lags by the time that its response took, so it is only sure to
-   * have passed its own question. By an earlier one, a row that had expired before a put could still be in its way.
+   * Returns the clock whose request was sent later. A clock lags by the delay of its response, but is never behind the
+   * time of its request. By the clock of an earlier request, a row that had expired before a put could be a conflict.
    */
   orLater(other: LeaderClock): LeaderClock {
     return other.#askedMs >= this.#askedMs ? other : this
