@@ -111,3 +111,33 @@ test('a copy does without the unreadable files that can be made anew, but not wi
   expect(copied).toEqual(['00000000000000000000.log', '00000000000000000001.log', 'partition.metadata'])
   expect(disk.bytesOf(`${path}/partition.metadata`)).toEqual(disk.bytesOf('data/t-0/partition.metadata'))
 })
+
+test.each([
+  ['fdatasync', '.log'],
+  ['write', '.index'],
+])('a move whose %s of a %s file fails lets no checkpoint take the records from the journal', async (kind, ending) => {
+  const metadata = { offset: 10, epoch: 1, records: [topicRecord('t', 1), partitionRecord(1, 0)] }
+  const node = new SmallNode(new FakeDisk(), 1, 1, JOURNAL_BYTES, metadata)
+  await node.start()
+  const values = ['a', 'b', 'c'].map((letter) => letter.repeat(5000))
+  for (const value of values) await node.settle(node.append(0, 't', 0, batchOf([value])))
+
+  node.disk.fault = (operation, path) => {
+    if (operation !== kind || !path.endsWith(ending)) return null
+    node.disk.fault = null
+    return 'EIO'
+  }
+  const { moves, storage } = node.shards[0]!.logs
+  await expect(node.settle(moves.quiesce(node.logOf('t', 0)))).rejects.toThrow('EIO')
+  // The shard runs on until the control thread has heard of the failure, and has ended it.
+  void storage.checkpointAgain()
+  for (let ticks = 0; ticks < 50; ticks++) await node.tick().catch(() => undefined)
+
+  const disk = node.disk.afterPowerCut(() => 1)
+  const restarted = new SmallNode(disk, 1, 2, JOURNAL_BYTES, metadata)
+  await restarted.start({ mayBeDamaged: true })
+  expect(restarted.logOf('t', 0).damage).toBeNull()
+  const segment = Buffer.from(disk.bytesOf('data/t-0/00000000000000000000.log'))
+  expect(recordsIn(segment).map(({ value }) => value)).toEqual(values)
+  for (const each of [node, restarted]) each.discard()
+})

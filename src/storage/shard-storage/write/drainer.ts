@@ -66,8 +66,6 @@ export interface DrainerOptions extends UnsyncedSegmentsOptions {
   unsyncedSequence: () => number
   /** Called after each write to a segment, with the bytes of its batches. Those that were written once do not count. */
   onDrained: (bytes: number) => void
-  /** Called when a write fails. It takes the log directory offline. */
-  onFailure: (error: Error) => void
 }
 
 export class Drainer {

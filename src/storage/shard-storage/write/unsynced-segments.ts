@@ -7,7 +7,9 @@
 //
 // Owner: the shard. It is a part of the drainer, and other code reaches it through drainer.ts.
 //
-// Invariant: at most one task here works on a segment at a time, so that its `.snapshot` file has one writer.
+// Invariants:
+// - At most one task here works on a segment at a time, so that its `.snapshot` file has one writer.
+// - A segment leaves only after its fsync, or after `onFailure`. A checkpoint takes every other segment for durable.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import { forEachLimited } from '../../../base/lib/limited.ts'
@@ -38,6 +40,8 @@ export interface UnsyncedSegmentsOptions {
   crc32c: Crc32c
   syncs: SegmentSyncs
   indexes: LoadedIndexes
+  /** Called when a write or an fsync fails, whoever has asked for it. It takes the log directory offline. */
+  onFailure: (error: Error) => void
 }
 
 export class UnsyncedSegments {
@@ -99,7 +103,12 @@ export class UnsyncedSegments {
     const wasWaiting = this.#waitingSegments.delete(segment)
     if (!wasWaiting) return
 
-    const sync = this.#syncFiles(segment).finally(() => this.#syncsInFlight.delete(segment))
+    const sync = this.#syncFiles(segment)
+      .catch((error: Error) => {
+        this.#options.onFailure(error)
+        throw error
+      })
+      .finally(() => this.#syncsInFlight.delete(segment))
     this.#syncsInFlight.set(segment, sync)
     await sync
   }
