@@ -2,8 +2,7 @@
 // each replay.
 //
 //   EIO      The broker exits and logs why. It does not retry a failed fsync. The next start has all that was
-//            acknowledged. Only a file that can be made anew, and does not open, is replaced without an exit.
-//            A failed write of the file millrace-trusted-time is only logged, since the old file stays.
+//            acknowledged. `isHarmless` names the three failures that the broker gets past.
 //   ENOSPC   All later calls that need space fail too. The broker stays readable, and completes its work without a
 //            restart once there is space. A start exits and logs why, unless only journal files are missing. A stop
 //            exits with code 0.
@@ -62,15 +61,23 @@ await verify('fail-at', { ...FAULT_OPTIONS, error: { type: 'string' } }, async (
   brokers.close()
 })
 
-async function expectFailure({ faults, broker, acting }: Run): Promise<string | null> {
+async function expectFailure({ faults, broker, act, acting }: Run): Promise<string | null> {
   await acting
   if (faults.hit === null) return null
   const exit = await orTimeout(broker.exited)
   if (faults.retriedSyncs > 0) return 'a failed fsync was retried'
-  if (exit === 'timeout' && isOpeningOfSpareFile(faults.hit)) return null
-  if (exit === 'timeout' && faults.hit.path.includes('millrace-trusted-time')) return null
+  const hasGoneOn = exit === (act === 'stop' ? 0 : 'timeout')
+  if (hasGoneOn && isHarmless(faults.hit)) return null
   if (exit !== 1) return `exit: ${exit}`
   return /: (EIO|ENOSPC)/.test(broker.log) ? null : `the log does not say why it exited:\n${broker.log}`
+}
+
+function isHarmless(hit: NonNullable<DiskFaults['hit']>): boolean {
+  // The old file stays, and the failure is logged.
+  const isOfTrustedTime = hit.path.includes('millrace-trusted-time')
+  // The directory has its new name already, and the next start removes it or warns of it.
+  const isOfDeletedPartition = hit.call === 'remove' && /-delete(\/|$)/.test(hit.path)
+  return isOpeningOfSpareFile(hit) || isOfTrustedTime || isOfDeletedPartition
 }
 
 async function expectPatience(run: Run): Promise<string | null> {
