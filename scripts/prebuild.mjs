@@ -28,7 +28,7 @@ for (const name of chosen.length > 0 ? chosen : Object.keys(TARGETS)) build(name
 
 function build(name) {
   // The work is done outside build/, which every build of the local add-on empties.
-  const work = join(root, 'prebuilds', 'work', name)
+  const work = join(root, 'prebuilds', 'work')
   rmSync(work, { recursive: true, force: true })
   cpSync(join(root, 'native'), join(work, 'native'), { recursive: true })
   copyFileSync(join(root, 'binding.gyp'), join(work, 'binding.gyp'))
