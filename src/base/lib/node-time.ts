@@ -18,7 +18,9 @@ const MAJORITY = 0
 const TRUSTED = 1
 /** A clock may leave the trusted time by this much. */
 const TOLERANCE = 2
-const DISTANCES = 3
+/** This one is a monotonic time: see `awaitsCheck`. */
+const AWAITED_UNTIL = 3
+const DISTANCES = 4
 const DISTANCES_BYTES = DISTANCES * Float64Array.BYTES_PER_ELEMENT
 
 export function createTimeMemory(): SharedArrayBuffer {
@@ -46,6 +48,19 @@ export class NodeTime {
     const nowMs = this.ownClock.nowMs()
     const wallMs = this.ownClock.wallMs()
     return this.agreedMs(nowMs, wallMs) !== wallMs || this.#jumpMs(nowMs, wallMs) !== 0
+  }
+
+  /**
+   * Whether the node has just started, and is about to learn its cluster's time. Until then `expiryMs` is behind by the
+   * node's downtime and more, which does no harm to retention. But a client must not be told that time.
+   */
+  get awaitsCheck(): boolean {
+    return this.ownClock.nowMs() < this.#distances[AWAITED_UNTIL]!
+  }
+
+  /** Sets the monotonic time at which `awaitsCheck` ends. NaN ends it now. */
+  awaitCheckUntil(untilMs: number): void {
+    this.#distances[AWAITED_UNTIL] = untilMs
   }
 
   /** The majority's time is the monotonic one plus this. NaN forgets it. */

@@ -110,6 +110,27 @@ test('counters end exact while leaders move and are killed', async () => {
   expect(Object.values(valuesOf(await open())).reduce((sum, value) => sum + value)).toBe(count)
 })
 
+test('leases that have expired during an outage of all nodes are over when two of them return', async () => {
+  const cluster = await Cluster.start({ nodes: 3, memory: true })
+  onTestFinished(() => cluster.close())
+  const open = async () => (await logAt(cluster.bootstrap)).log.table('locks', { partitions: 1, ttlMs: 3000 })
+  const holder = await open()
+  const { offset } = await holder.put('renewed', 'holder')
+  await holder.put('taken', 'holder')
+  const { expiresAt } = holder.get('taken')!
+  await holder.close()
+
+  await Promise.all([1, 2, 3].map((node) => cluster.stop(node)))
+  await until(() => Date.now() > expiresAt!)
+  await Promise.all([1, 2].map((node) => cluster.restart(node)))
+  const table = await open()
+  expect(table.get('taken')).toBeUndefined()
+  await expect(table.put('renewed', 'holder', { lastOffset: offset })).rejects.toMatchObject({
+    code: 'ERR_KEY_CONFLICT',
+  })
+  await table.put('taken', 'successor', { lastOffset: null })
+})
+
 test('a table whose log has lost its end loads anew, and judges no put by the lost rows', async () => {
   const { broker, relay, cut, log, direct, notices } = await behindRelay()
   const table = await log.table<number>('shorter', JSON_VALUES)

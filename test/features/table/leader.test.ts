@@ -1,11 +1,16 @@
 // The leader's checks of a condition, with requests that a table would not always send.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
+import { createTimeMemory, NodeTime } from '../../../src/base/lib/node-time.ts'
+import { realClock } from '../../../src/base/lib/real-env.ts'
+import { CONFLICT } from '../../../src/base/model/append-results.ts'
 import { Codec } from '../../../src/base/model/codec.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import { batchOf } from '../../../src/client/records.ts'
 import { bitsOf, type Condition, conditionBytes, ID_HEADER } from '../../../src/features/table/model/condition.ts'
+import { Conditions } from '../../../src/features/table/shard/conditions.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
 import { alterTopic, type Client, createTopic, produce } from '../../kit/client.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 
@@ -109,4 +114,26 @@ test("a verdict that rests on an expiry holds only within its times, by the lead
   expect(await within(later, Number.POSITIVE_INFINITY)).toBe('conflict, ends at 0')
   expect(await within(0, earlier)).toBe('conflict, ends at 0')
   expect(await within(earlier, later)).toBe(0)
+})
+
+test("a leader that still waits for its cluster's time takes no verdict that rests on an expiry", () => {
+  const time = new NodeTime(realClock, createTimeMemory())
+  const image = { topics: { byId: () => null, partitionCountOf: () => 1 } }
+  const conditions = new Conditions({ time, image } as never, () => time.stampMs())
+  const topicId = uuid(1)
+  const times = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY }
+  const bytes = conditionBytes({
+    topicId,
+    partitionCount: 1,
+    fromOffset: 0,
+    lastEpoch: -1,
+    checkedKeys: bitsOf([]),
+    times,
+  })
+  const judge = () => conditions.judge({ identity: { topicId } } as never, { recordCount: 1 } as never, bytes)
+
+  time.awaitCheckUntil(Number.POSITIVE_INFINITY)
+  expect(judge()).toBe(CONFLICT)
+  time.awaitCheckUntil(Number.NaN)
+  expect(judge()).toBe(ErrorCode.None)
 })

@@ -76,7 +76,11 @@ export class Conditions implements ShardPart, WatchTools {
    * The stamp is from the start of the tick. It must not precede an expiry either, or two leases would overlap by it.
    */
   #isWithin({ notBeforeMs, beforeMs }: Times): boolean {
-    const leaderMs = this.#core.time.expiryMs()
+    const { time } = this.#core
+    // The table refreshes after a conflict, and that waits for the check.
+    if (time.awaitsCheck) return false
+
+    const leaderMs = time.expiryMs()
     return Math.min(leaderMs, this.#stampMs()) >= notBeforeMs && leaderMs < beforeMs
   }
 

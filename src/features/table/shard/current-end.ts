@@ -22,6 +22,7 @@ export function currentEnds({ core, reading, options }: FeatureHost): RequestPol
     offsetMarks: new Map([[CURRENT_END, 1]]),
     async listOffset({ route, requested: { timestamp, currentLeaderEpoch } }) {
       if (timestamp !== CURRENT_END) return null
+      if (core.time.awaitsCheck) return { errorCode: ErrorCode.LeaderNotAvailable }
 
       // Without the lease, only the controller's quorum can prove that the metadata is current.
       const hasLease = (await checkLease(route, {})).error === ErrorCode.None

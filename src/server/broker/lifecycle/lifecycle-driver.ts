@@ -233,8 +233,10 @@ export class LifecycleDriver {
       trustedMs = null,
     } = response
     const isTimely = clock.nowMs() - sentMs <= RESPONSE_AGE_MS_MAX
-    if (errorCode === ErrorCode.None && isTimely && majorityMs !== NO_MAJORITY)
-      timeKeeper.onClusterTime(majorityMs, trustedMs)
+    if (errorCode === ErrorCode.None) {
+      if (isTimely && majorityMs !== NO_MAJORITY) timeKeeper.onClusterTime(majorityMs, trustedMs)
+      else timeKeeper.onNoClusterTime()
+    }
     if (hasLoad) this.#confirmedReport = loads[0]
     if (errorCode === ErrorCode.None) lease.onResponse(claim, leaseResponses?.[0])
     else lease.onHeartbeatFailed()

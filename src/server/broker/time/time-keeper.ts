@@ -12,6 +12,11 @@ import { type Trust, WallClockGuard } from './wall-clock-guard.ts'
 /** A node that is killed sooner after a jump takes the jump for its downtime. */
 const LOOK_MS_MAX = 2000
 const LOOK_MS_MIN = 100
+/**
+ * After an outage of all brokers, the controller waits 5 s for those that are still down, and the next heartbeat takes
+ * 2 s more. A majority that has not agreed by then may take hours.
+ */
+const CHECK_WAIT_MS = 10_000
 
 export class TimeKeeper {
   readonly #time: NodeTime
@@ -22,6 +27,7 @@ export class TimeKeeper {
   #guard: WallClockGuard
   /** Without a controller that compares clocks, the guard judges the node's own. */
   #source: 'own clock' | 'majority' | 'none yet'
+  #hasHeardController = false
   #wasWrong = false
   #isClosed = false
   #storing: Promise<void> = Promise.resolve()
@@ -40,6 +46,7 @@ export class TimeKeeper {
     this.#source = settings.cluster === null ? 'own clock' : 'none yet'
     // Until the clock has been checked, nothing expires that had not when the last run ended.
     time.setTrusted((file.last?.trustedMs ?? 0) - nowMs, 0)
+    if (this.#source === 'none yet') time.awaitCheckUntil(Number.POSITIVE_INFINITY)
     this.#read()
     const everyMs = Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, settings['log.retention.check.interval.ms']))
     this.#timer = setInterval(() => this.look(), everyMs).unref()
@@ -71,6 +78,14 @@ export class TimeKeeper {
     this.#source = majorityMs === null ? 'own clock' : 'majority'
     time.setMajority((majorityMs ?? Number.NaN) - nowMs)
     this.#read()
+    this.#hasHeardController = true
+    time.awaitCheckUntil(Number.NaN)
+  }
+
+  /** The controller has responded without a time that the node can use. */
+  onNoClusterTime(): void {
+    if (!this.#hasHeardController) this.#time.awaitCheckUntil(this.#time.ownClock.nowMs() + CHECK_WAIT_MS)
+    this.#hasHeardController = true
   }
 
   /** Resolves when no write is in flight. The next start knows of a jump that has just happened. */

@@ -15,10 +15,12 @@ const SETTINGS = {
 const LOG = { info() {}, warn() {}, error() {} }
 
 async function start(disk: FakeDisk, wallMs: number) {
-  const time = new NodeTime({ nowMs: () => 17, wallMs: () => wallMs, sleep: async () => {} }, createTimeMemory())
+  let passedMs = 0
+  const clock = { nowMs: () => 17 + passedMs, wallMs: () => wallMs + passedMs, sleep: async () => {} }
+  const time = new NodeTime(clock, createTimeMemory())
   const keeper = await TimeKeeper.open(disk, '', time, SETTINGS as never, LOG as never)
   onTestFinished(() => keeper.close())
-  return { time, keeper }
+  return { time, keeper, pass: (ms: number) => (passedMs += ms) }
 }
 
 async function diskOfRunThatEndedAt(wallMs: number): Promise<FakeDisk> {
@@ -50,6 +52,25 @@ test('until a majority has agreed, nothing expires by a clock that is even a lit
   const restarted = await start(await diskOfRunThatEndedAt(T), T + 5 * MINUTE_MS)
   const fresh = await start(new FakeDisk(), T)
   expect([restarted.time.expiryMs(), fresh.time.expiryMs(), fresh.time.stampMs()]).toEqual([T, 0, T])
+})
+
+test("the wait for the cluster's time ends with that time, and does not begin again", async () => {
+  const { time, keeper } = await start(new FakeDisk(), T)
+  expect(time.awaitsCheck).toBe(true)
+  keeper.onClusterTime(T, null)
+  keeper.onNoClusterTime()
+  expect(time.awaitsCheck).toBe(false)
+})
+
+test("without a majority, the wait for the cluster's time ends ten seconds after the controller's first response", async () => {
+  const { time, keeper, pass } = await start(new FakeDisk(), T)
+  pass(HOUR_MS)
+  keeper.onNoClusterTime()
+  pass(9999)
+  keeper.onNoClusterTime()
+  expect(time.awaitsCheck).toBe(true)
+  pass(1)
+  expect(time.awaitsCheck).toBe(false)
 })
 
 test('a clock that the majority has overruled stays doubted under a controller that compares no clocks', async () => {
