@@ -1,5 +1,7 @@
 // The pure parts of tables, each against a model or a history.
+
 import { expect, test } from 'vitest'
+import { realClock } from '../../../src/base/lib/real-env.ts'
 import { CommittedRecords } from '../../../src/features/table/admin/committed-records.ts'
 import { LeaderClock } from '../../../src/features/table/admin/partition-ends.ts'
 import { bitsOf, conditionBytes, conditionIn } from '../../../src/features/table/model/condition.ts'
@@ -120,9 +122,17 @@ test('refused keys go again without newcomers, and after a second refusal in hal
   expect([take(), take(), take(), take(), turns.isEmpty]).toEqual(['e', 'ab', 'cd', 'f', true])
 })
 
-test("of two readings of a leader's clock the later request counts, whichever response comes last", () => {
-  const askedFirst = new LeaderClock(5000, 1)
-  const askedLast = new LeaderClock(4000, 2)
-  expect(askedFirst.orLater(askedLast)).toBe(askedLast)
-  expect(askedLast.orLater(askedFirst)).toBe(askedLast)
+test.each([
+  ['a quick response replaces a slow one', [5000, 0, 3000], [9000, 4000, 4001], 4999],
+  ['a slow response does not set the clock back', [5000, 0, 1], [9000, 4000, 7000], 4999],
+  ['a new leader that is behind sets it back', [5000, 0, 1], [8000, 4000, 4001], 3999],
+] as const)("of two readings of a leader's clock, in either order, %s", (_, first, second, distanceMs) => {
+  const earlier = new LeaderClock(first[0], first[1], first[2])
+  const later = new LeaderClock(second[0], second[1], second[2])
+  for (const clock of [earlier.combinedWith(later), later.combinedWith(earlier)]) {
+    const beforeMs = realClock.nowMs()
+    const shownMs = clock.nowMs() - distanceMs
+    expect(shownMs).toBeGreaterThanOrEqual(beforeMs - 0.001)
+    expect(shownMs).toBeLessThanOrEqual(realClock.nowMs() + 0.001)
+  }
 })

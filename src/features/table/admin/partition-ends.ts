@@ -27,13 +27,16 @@ export interface PartitionEnd extends Omit<LeaderFacts, 'leaderMs'> {
 export class LeaderClock {
   readonly isLeaders: boolean
   readonly #askedMs: number
+  readonly #leaderMs: number
+  /** The leader's time is at least the monotonic one plus this. */
   readonly #distanceMs: number
 
-  /** The leader was asked for its time at `askedMs`, by this machine's monotonic clock. */
-  constructor(leaderMs: number | undefined, askedMs: number) {
+  /** The leader's clock showed `leaderMs` between `askedMs` and `readMs`, which are by the monotonic clock. */
+  constructor(leaderMs: number | undefined, askedMs: number, readMs = realClock.nowMs()) {
     this.isLeaders = leaderMs !== undefined
     this.#askedMs = askedMs
-    this.#distanceMs = (leaderMs ?? realClock.wallMs()) - realClock.nowMs()
+    this.#leaderMs = leaderMs ?? realClock.wallMs()
+    this.#distanceMs = this.#leaderMs - readMs
   }
 
   nowMs(): number {
@@ -41,11 +44,17 @@ export class LeaderClock {
   }
 
   /**
-   * Returns the clock whose request was sent later. A clock lags by the delay of its response, but is never behind the
-   * time of its request. By the clock of an earlier request, a row that had expired before a put could be a conflict.
+   * Returns the better clock of two. Each lags by the delay of its response, so the one that is ahead is nearer. But if
+   * the later request shows that the earlier clock is ahead of the leader, the leader or its clock has changed.
    */
-  orLater(other: LeaderClock): LeaderClock {
-    return other.#askedMs >= this.#askedMs ? other : this
+  combinedWith(other: LeaderClock): LeaderClock {
+    const earlier = other.#askedMs < this.#askedMs ? other : this
+    const later = earlier === this ? other : this
+    if (!earlier.isLeaders || !later.isLeaders || earlier.#distanceMs <= later.#distanceMs) return later
+
+    // By the earlier clock, the leader has read its own at this time. It rounds down to a millisecond.
+    const readMs = later.#leaderMs - earlier.#distanceMs
+    return readMs + 1 >= later.#askedMs ? new LeaderClock(later.#leaderMs, later.#askedMs, readMs) : later
   }
 }
 

@@ -157,7 +157,7 @@ export class TableReader {
   /** The reader becomes outdated if the log no longer has what it has read. */
   learn(partition: number, { start, lossMs, clock }: PartitionEnd): void {
     const state = this.partitions[partition]!
-    state.clock = state.clock.orLater(clock)
+    state.clock = state.clock.combinedWith(clock)
     if (lossMs > state.first.lossMs) this.#options.onOutdated(`partition ${partition} has lost records`)
     else if (start > state.first.start) this.#options.onOutdated(`partition ${partition} begins at offset ${start} now`)
   }
