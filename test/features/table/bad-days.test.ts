@@ -248,6 +248,12 @@ test("a quota's pauses do not count toward a timeout", async () => {
   expect(table.size).toBe(16)
 })
 
+test('a table opens on a log with the longest sendTimeoutMs', async () => {
+  const { relay } = await behindRelay()
+  const { log } = await logAt(relay.address, { sendTimeoutMs: 2 ** 31 - 1 })
+  expect((await log.table('patient')).size).toBe(0)
+})
+
 test('an opening gives up while the broker is away', async () => {
   const { cut, log } = await behindRelay()
   cut()

@@ -16,6 +16,7 @@ import { withinMs } from './within.ts'
 
 const ID_WINDOW_MS = 600_000
 const ID_WINDOW_MS_MAX = 365 * 86_400_000
+const TIMEOUT_MS_MAX = 2 ** 30
 /** `log.topic` checks the options without a kind. */
 const OPTIONS = {
   partitions: null,
@@ -38,11 +39,11 @@ export async function openTable(host: LogHost, name: string, options: AnyOptions
   const { router, schemas, budget, sendTimeoutMs, attached } = host.client()
   checkOptions('log.table', options, OPTIONS)
   const { reduce, idWindowMs = ID_WINDOW_MS, bytesMax = defaultBytesMax(), acceptLoss = false, ...others } = options
-  const { timeoutMs = sendTimeoutMs, ttlMs, ...ofTopic } = others
+  const { timeoutMs = Math.min(sendTimeoutMs, TIMEOUT_MS_MAX), ttlMs, ...ofTopic } = others
   checkTtl(ttlMs)
   checkWholeNumber('idWindowMs', idWindowMs, 1, ID_WINDOW_MS_MAX)
   checkWholeNumber('bytesMax', bytesMax, 1, Number.MAX_SAFE_INTEGER)
-  checkWholeNumber('timeoutMs', timeoutMs, 1, 2 ** 30)
+  checkWholeNumber('timeoutMs', timeoutMs, 1, TIMEOUT_MS_MAX)
 
   const config = { ...configsOfNewTopic(reduce !== undefined, idWindowMs), ...options.config }
   const opening = new Opening(router, router.closed, timeoutMs)
