@@ -130,6 +130,7 @@ export class Client {
     checkOptions('Client.connect', options?.security === undefined ? options : named, OPTION_KINDS)
     const security = given ?? securityOfOptions(options.tls, options.sasl)
     const { clientId = DEFAULT_OPTIONS.clientId, timeoutMs = DEFAULT_OPTIONS.timeoutMs, signal } = options
+    if (!(timeoutMs >= 0)) throw new RangeError(`Client.connect: timeoutMs is ${timeoutMs}, and must be 0 or more`)
     return Client.over(address, await Connection.open(address, clientId, timeoutMs, signal, security), security)
   }
 

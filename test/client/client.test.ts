@@ -108,3 +108,7 @@ test('a signal ends a connection that waits for its broker, and one that is not 
     await expect(Client.connect({ host: '127.0.0.1', port }, { signal })).rejects.toThrow('ABORT_ERR')
   }
 })
+
+test.each([-5, Number.NaN])('a timeout of %d is refused before a connection is made', async (timeoutMs) => {
+  await expect(Client.connect({ host: '127.0.0.1', port: 1 }, { timeoutMs })).rejects.toThrow(RangeError)
+})
