@@ -10,6 +10,6 @@ export function timeoutOption(): Option {
 
 function parseSeconds(text: string): number {
   if (!/^\d{1,4}(\.\d+)?$/.test(text) || Number(text) < 1)
-    throw new InvalidArgumentError('It must be at least 1 second.')
+    throw new InvalidArgumentError('It must be from 1 to 9999 seconds.')
   return Number(text)
 }

@@ -196,7 +196,7 @@ function collectTopic(text: string, earlier: readonly TopicChoice[] = []): Topic
 
 function parseInterval(text: string): number {
   if (!/^\d{1,5}(\.\d+)?$/.test(text) || Number(text) === 0)
-    throw new InvalidArgumentError('It is not a positive number of seconds.')
+    throw new InvalidArgumentError('It must be a number of seconds above 0, and below 100000.')
   return Number(text)
 }
 
