@@ -13,7 +13,8 @@ export interface FailureOptions {
   readonly maxAttempts?: number | undefined
   /**
    * The wait after its first failure. Each further wait is four times as long, up to five minutes. A function returns
-   * each wait itself. A worker's default is a second. A consumer's default doubles from 0.1 s up to 10 s.
+   * each wait itself, of 24 days at most. A worker's default is a second. A consumer's default doubles from 0.1 s up to
+   * 10 s.
    */
   readonly backoffMs?: number | ((attempts: number, error: unknown) => number) | undefined
   /** This topic gets each record that is given up, with its error in the headers. It is created if it is missing. */
