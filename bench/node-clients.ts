@@ -5,11 +5,11 @@
 //
 // With --loads, only the loads run whose row has this text, such as 'consume 100 B'.
 // With --before, a second table compares the client with that of another built checkout, or of a release.
-// The broker's directory is in memory, so that the clients are the limit and not the disk. All run on Node 24.
+// The broker's directory is in memory, so that the clients are the limit and not the disk. All run on one Node.
 import { basename, dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { CONFLUENT_PACKAGE, linkingLibrdkafka } from '../scripts/clients/lib/librdkafka.ts'
-import { node24, npmPackages } from '../scripts/clients/lib/node-programs.ts'
+import { CONFLUENT_PACKAGE, CONFLUENT_VERSION, linkingLibrdkafka } from '../scripts/clients/lib/librdkafka.ts'
+import { NEWEST_NODE, newestNode, npmPackages } from '../scripts/clients/lib/node-programs.ts'
 import { connect } from '../src/apps/node-api/index.ts'
 import { millraceCommand, startBroker } from '../test/kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../test/kit/directories.ts'
@@ -20,7 +20,7 @@ import { describeMachine } from './compare/machine.ts'
 import { keepPage, machineLines, say, tableHead, tableRow } from './compare/page.ts'
 import { spreadOf, spreadText } from './compare/statistics.ts'
 
-const PEERS = { kafkajs: '2.2.4', '@platformatic/kafka': '2.15.0', '@confluentinc/kafka-javascript': '1.11.1' }
+const PEERS = { kafkajs: '2.2.4', '@platformatic/kafka': '2.20.0', [CONFLUENT_PACKAGE]: CONFLUENT_VERSION }
 const PROGRAM = join(import.meta.dirname, 'node-clients/sample.mjs')
 const PARTITIONS = 6
 /**
@@ -68,7 +68,10 @@ const bootstrap = `127.0.0.1:${broker.port}`
 const log = await connect({ bootstrap })
 let topicCount = 0
 
-say('# Node clients\n', `Keyed records in ${PARTITIONS} partitions, acks=all, on Node 24. Samples: ${given.samples}.\n`)
+say(
+  '# Node clients\n',
+  `Keyed records in ${PARTITIONS} partitions, acks=all, on Node ${NEWEST_NODE}. Samples: ${given.samples}.\n`,
+)
 say(...machineLines(describeMachine(directory)), ...Object.entries(PEERS).map((peer) => `- ${peer.join(': ')}`), '')
 try {
   await compareClients()
@@ -170,9 +173,9 @@ async function newTopic(count: number, recordBytes: number): Promise<string> {
 
 function installPeers(): string {
   const env = {
-    ...linkingLibrdkafka(PEERS[CONFLUENT_PACKAGE]),
-    PATH: `${dirname(node24())}:${process.env.PATH}`,
-    npm_config_nodedir: dirname(dirname(node24())),
+    ...linkingLibrdkafka(),
+    PATH: `${dirname(newestNode())}:${process.env.PATH}`,
+    npm_config_nodedir: dirname(dirname(newestNode())),
     JOBS: '2',
   }
   return npmPackages(`node-clients-${Object.values(PEERS).join('-')}`, PEERS, { env, options: ['--build-from-source'] })

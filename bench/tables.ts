@@ -6,7 +6,7 @@
 // All servers run at once with one copy of the data, and take turns. The peers need Go and micromamba.
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { node24 } from '../scripts/clients/lib/node-programs.ts'
+import { NEWEST_NODE, newestNode } from '../scripts/clients/lib/node-programs.ts'
 import { connect } from '../src/apps/node-api/index.ts'
 import { startBroker } from '../test/kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../test/kit/directories.ts'
@@ -53,7 +53,10 @@ try {
   const ports = new Map([['millrace', broker.port]])
   if (stores.includes('NATS')) ports.set('NATS', (await startNats(join(directory, 'nats'))).port)
   if (stores.includes('Valkey')) ports.set('Valkey', (await startValkey(join(directory, 'valkey'))).port)
-  say('# Tables\n', `${WRITERS} writers, values of ${VALUE_BYTES} B, on Node 24. Samples: ${sampleCount}.\n`)
+  say(
+    '# Tables\n',
+    `${WRITERS} writers, values of ${VALUE_BYTES} B, on Node ${NEWEST_NODE}. Samples: ${sampleCount}.\n`,
+  )
   say(...machineLines(describeMachine(directory)), ...Object.entries(VERSIONS).map((peer) => `- ${peer.join(': ')}`))
   for (const load of LOADS) await comparePuts(load, ports)
   await measureLoading()
@@ -119,7 +122,7 @@ async function measureLoading(): Promise<void> {
     const name = await filledTable(hasIds)
     const samples: { rows: number; cpuSeconds: number; bytes: number }[] = []
     for (let i = 0; i < sampleCount; i++)
-      samples.push(JSON.parse(await runToEnd([node24(), '--expose-gc', programOf('load.mjs'), bootstrap, name])))
+      samples.push(JSON.parse(await runToEnd([newestNode(), '--expose-gc', programOf('load.mjs'), bootstrap, name])))
     if (samples.some(({ rows }) => rows !== keyCount)) throw new Error(`${name} was loaded with other rows`)
     const ownBytes = KEY_BYTES + VALUE_BYTES + (hasIds ? ID_BYTES : 0)
     const overheads = samples.map(({ bytes }) => bytes / keyCount - ownBytes)

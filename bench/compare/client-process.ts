@@ -1,7 +1,7 @@
-// Starts a client's program on Node 24, and asks it for samples.
+// Starts a client's program on the newest Node, and asks it for samples.
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { node24 } from '../../scripts/clients/lib/node-programs.ts'
+import { newestNode } from '../../scripts/clients/lib/node-programs.ts'
 
 const TIMEOUT_MS = 60_000
 
@@ -18,7 +18,7 @@ export class ClientProcess {
 
   private constructor(program: string, order: object) {
     this.#child = fork(program, [JSON.stringify(order)], {
-      execPath: node24(),
+      execPath: newestNode(),
       execArgv: [],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })

@@ -1,10 +1,9 @@
 // Installs the packages of bench/packages into the cache. None is a dependency of the project. Install scripts do not
-// run, since some would download binaries; add-ons are compiled here instead.
-import { copyFileSync, existsSync } from 'node:fs'
+// run, since some would download binaries. The packages contain their add-ons.
+import { copyFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { nodeHeaderPrefix } from '../../scripts/node-headers.mjs'
 import { cached, install, versionOf } from '../../test/kit/cache.ts'
 
 const FILES = ['package.json', 'package-lock.json']
@@ -21,16 +20,4 @@ function packagesFolder(): string {
 export async function importPackage<Package>(name: string): Promise<Package> {
   const path = createRequire(join(packagesFolder(), 'package.json')).resolve(name)
   return await import(pathToFileURL(path).href)
-}
-
-/** Imports a package that ships its add-on as source. It is compiled once, against the headers of this Node.js. */
-export async function importCompiled(name: string): Promise<unknown> {
-  const folder = join(packagesFolder(), 'node_modules', name)
-  if (!existsSync(join(folder, 'build', 'Release'))) {
-    const compile = ['rebuild', '--release', `--nodedir=${nodeHeaderPrefix()}`, '--loglevel=error']
-    install([process.execPath, createRequire(import.meta.url).resolve('node-gyp/bin/node-gyp.js'), ...compile], {
-      cwd: folder,
-    })
-  }
-  return await importPackage(name)
 }

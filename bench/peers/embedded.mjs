@@ -13,9 +13,9 @@
 //   pino, sonic-boom a line each, written before `append` returns: not durable 4 KiB at a time, durable each with an
 //   fsync
 //
-// The packages come from bench/packages; better-sqlite3 is compiled once, the others ship their add-ons.
+// The packages come from bench/packages. better-sqlite3 needs Node 22 or newer.
 import { join } from 'node:path'
-import { importCompiled, importPackage } from '../compare/packages.ts'
+import { importPackage } from '../compare/packages.ts'
 
 const LOG_BYTES_MIN = 4096
 
@@ -52,7 +52,7 @@ async function lmdb(directory, { isDurable }) {
 }
 
 async function sqlite(directory, { isDurable }) {
-  const { default: Database } = await importCompiled('better-sqlite3')
+  const { default: Database } = await importPackage('better-sqlite3')
   const database = new Database(join(directory, 'records.db'))
   database.pragma('journal_mode = WAL')
   database.pragma(`synchronous = ${isDurable ? 'FULL' : 'OFF'}`)

@@ -7,7 +7,7 @@ import { NodeProcess } from '../../test/kit/node-process.ts'
 import { freePort } from '../../test/kit/ports.ts'
 import { until } from '../../test/kit/until.ts'
 
-const SERVERS = { 'nats-server': '2.15.3', 'valkey-server': '9.1.0' }
+const SERVERS = { 'nats-server': '2.15.4', 'valkey-server': '9.1.0' }
 const CLIENTS = { '@nats-io/kv': '3.4.0', '@nats-io/transport-node': '3.4.0', iovalkey: '0.4.0' }
 
 export const VERSIONS = { ...SERVERS, ...CLIENTS }

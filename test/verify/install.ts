@@ -11,14 +11,13 @@
 
 import { cpSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { nodeProgram, npmPackages } from '../../scripts/clients/lib/node-programs.ts'
+import { NEWEST_NODE, nodeProgram, npmPackages } from '../../scripts/clients/lib/node-programs.ts'
 import { cached, install } from '../kit/cache.ts'
 import { run, runToEnd } from '../kit/run.ts'
 import { tryOut } from './install/try-out.ts'
 import { ROOT, requirePrograms, typescriptCommand, verify } from './lib/verify.ts'
 
 const INSTALL_SECONDS_MAX = 10
-const NEWEST_NODE = '26.15.1'
 const NODES = ['20.20.2', '22.24.0', '24.23.0', NEWEST_NODE]
 const MUSL_NODE = '24.19.0'
 /** The PATH of an installation has only these programs and Node.js: no compiler, make or Python. */

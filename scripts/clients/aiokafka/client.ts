@@ -2,9 +2,9 @@ import type { ClientDriver } from '../lib/client.ts'
 import { PROGRAM_DEFAULTS } from '../lib/client.ts'
 import { pythonProgram, virtualPython } from '../lib/python-programs.ts'
 
-const VERSION = '0.14.0'
+const VERSION = '0.15.0'
 /** aiokafka needs cramjam for all codecs but gzip. */
-const CRAMJAM_VERSION = '2.14.0'
+const CRAMJAM_VERSION = '2.16.0'
 
 export default {
   ...PROGRAM_DEFAULTS,

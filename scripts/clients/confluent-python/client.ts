@@ -2,7 +2,7 @@ import type { ClientDriver } from '../lib/client.ts'
 import { ALL_STRATEGIES, PROGRAM_DEFAULTS } from '../lib/client.ts'
 import { pythonProgram, virtualPython } from '../lib/python-programs.ts'
 
-const VERSION = '2.16.2'
+const VERSION = '2.17.0'
 
 export default {
   ...PROGRAM_DEFAULTS,

@@ -5,12 +5,12 @@ import { join } from 'node:path'
 import { cached, install } from '../../../test/kit/cache.ts'
 
 export const CONFLUENT_PACKAGE = '@confluentinc/kafka-javascript'
-export const CONFLUENT_VERSION = '1.10.1'
+export const CONFLUENT_VERSION = '1.11.1'
 
 /** Returns the folder of the unpacked npm package. None of its scripts have run. */
-export function confluentPackage(version = CONFLUENT_VERSION) {
-  return cached(`confluent-kafka-javascript-${version}-source`, (folder) => {
-    install(['npm', 'pack', `${CONFLUENT_PACKAGE}@${version}`, '--silent'], { cwd: folder })
+export function confluentPackage() {
+  return cached(`confluent-kafka-javascript-${CONFLUENT_VERSION}-source`, (folder) => {
+    install(['npm', 'pack', `${CONFLUENT_PACKAGE}@${CONFLUENT_VERSION}`, '--silent'], { cwd: folder })
     install(['sh', '-c', 'tar xzf *.tgz --strip-components=1 && rm *.tgz'], { cwd: folder })
   })
 }
@@ -19,10 +19,10 @@ export function confluentPackage(version = CONFLUENT_VERSION) {
  * Returns the build tree: `src` and `src-cpp` have the libraries, `installed` also has the headers, and `tests` has the
  * suite.
  */
-export function buildLibrdkafka({ tests = false, version = CONFLUENT_VERSION } = {}) {
-  const tree = cached(`librdkafka-of-${version}`, (folder) => {
+export function buildLibrdkafka({ tests = false } = {}) {
+  const tree = cached(`librdkafka-of-${CONFLUENT_VERSION}`, (folder) => {
     if (!existsSync('/usr/include/zstd.h')) throw new Error('librdkafka needs the headers of zstd: libzstd-dev')
-    install(['cp', '-r', `${confluentPackage(version)}/deps/librdkafka/.`, '.'], { cwd: folder })
+    install(['cp', '-r', `${confluentPackage()}/deps/librdkafka/.`, '.'], { cwd: folder })
     // librdkafka uses the lz4 in its own sources. So programs link the same libraries, whether liblz4-dev is there or
     // not.
     const without = ['gssapi', 'curl', 'syslog', 'lz4-ext'].map((name) => `--disable-${name}`)
@@ -40,8 +40,8 @@ export function buildLibrdkafka({ tests = false, version = CONFLUENT_VERSION } =
  * With these variables Confluent's package links the cached librdkafka, which its own build would compile again from
  * the same source.
  */
-export function linkingLibrdkafka(version = CONFLUENT_VERSION) {
-  const library = join(buildLibrdkafka({ version }), 'installed')
+export function linkingLibrdkafka() {
+  const library = join(buildLibrdkafka(), 'installed')
   return {
     BUILD_LIBRDKAFKA: '0',
     CXXFLAGS: `-I${library}/include -I${library}/include/librdkafka`,

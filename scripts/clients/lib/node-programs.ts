@@ -5,10 +5,11 @@ import { join } from 'node:path'
 import { cached, install, versionOf } from '../../../test/kit/cache.ts'
 import type { Environment } from '../../../test/kit/run.ts'
 
-const NODE_VERSION = '24.9.0'
+export const NEWEST_NODE = '26.15.1'
 
-export function node24() {
-  return nodeProgram(NODE_VERSION)
+/** Some clients of other projects do not run on the oldest Node that millrace supports. */
+export function newestNode() {
+  return nodeProgram(NEWEST_NODE)
 }
 
 /** Returns the path of a Node.js binary, which npm has as a package. */

@@ -7,7 +7,7 @@ import { until } from '../../kit/until.ts'
 import type { Browser } from '../console/browser.ts'
 import type { Report } from '../lib/verify.ts'
 
-const VERSION = '4.1.1'
+const VERSION = '5.1.9'
 const packages = npmPackages(`eventsource-${VERSION}`, { eventsource: VERSION })
 const { EventSource } = createRequire(join(packages, 'package.json'))('eventsource')
 

@@ -7,9 +7,9 @@ import { runToEnd } from '../../kit/run.ts'
 import { type Report, ROOT } from '../lib/verify.ts'
 import { installTarball, MANIFEST } from './tarball.ts'
 
-const NEST = '12.6.3'
+const NEST = '12.9.0'
 const PACKAGES = [
-  '@opentelemetry/api@1.9.0',
+  '@opentelemetry/api@1.9.1',
   '@opentelemetry/sdk-trace-node@2.12.2',
   ...['common', 'core', 'microservices'].map((name) => `@nestjs/${name}@${NEST}`),
   'reflect-metadata@0.2.2',

@@ -10,7 +10,7 @@ import { until } from '../../kit/until.ts'
 import { type Report, ROOT } from '../lib/verify.ts'
 import { installTarball, tarballFor } from './tarball.ts'
 
-const TOOLS = { esbuild: '0.28.2', webpack: '5.114.5', pnpm: '12.31.0', bun: '1.5.0' }
+const TOOLS = { esbuild: '0.28.2', webpack: '5.114.6', pnpm: '12.31.0', bun: '1.5.0' }
 const PROGRAMS = join(ROOT, 'test/verify/node-api/programs')
 const ALL_SEEN = '7,gzi,lz4,sna,zst\n'
 

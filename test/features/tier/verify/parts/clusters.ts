@@ -58,7 +58,7 @@ async function uploadedOf(cluster: Cluster, partition: number) {
 }
 
 export async function kills({ directory, check }: Report, count: number): Promise<void> {
-  const python = virtualPython('tiering-python-2.16.2', { 'confluent-kafka': '2.16.2' })
+  const python = virtualPython('tiering-python-2.17.0', { 'confluent-kafka': '2.17.0' })
   const store = (await startMinio(directory)).settings('three')
   const settings = {
     ...store,
