@@ -30,6 +30,8 @@ const SURGE_SECONDS = 30
 const PARTITIONS = 128
 /** The memory of ended shards returns, but the first shard's heap and arena have grown. */
 const KEPT_BYTES_MAX = 300e6
+/** Node 26's V8 keeps the pages of an ended thread in a pool. They were seen to return after up to 20 s. */
+const POOLED_MS_MAX = 60_000
 const THREADS_MAX = 110
 
 await verify('cores', { only: { type: 'string' } }, ({ only }, report) =>
@@ -85,9 +87,10 @@ async function surge({ directory, say, check }: Report): Promise<void> {
   const waits = [latency.p99Ns, latency.maxNs].map((nanos) => Math.round(nanos / 1e6))
   say(`none of ${records} records was refused; p99 is ${waits[0]} ms, and the longest wait ${waits[1]} ms`)
   await until(() => shardCountOf(broker) === 1, 120_000, 'one shard')
-  const endBytes = residentBytes(broker.pid)
-  const sizes = [idleBytes, busyBytes, endBytes].map(megabytes).join(', ')
-  check(endBytes - idleBytes <= KEPT_BYTES_MAX, `the memory before, under and after the load: ${sizes}`)
+  const hasReturned = () => residentBytes(broker.pid) - idleBytes <= KEPT_BYTES_MAX
+  await until(hasReturned, POOLED_MS_MAX).catch(() => undefined)
+  const sizes = [idleBytes, busyBytes, residentBytes(broker.pid)].map(megabytes).join(', ')
+  check(hasReturned(), `the memory before, under and after the load: ${sizes}`)
   await log.close()
   await broker.stop()
 }
