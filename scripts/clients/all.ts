@@ -97,7 +97,7 @@ await verify('clients', options, async (flags, { directory, check, say }) => {
         strategy,
         commit,
       })
-      result.groups[`${strategy} with ${commit} commits`] = found
+      result.groups[`${strategy} (${commit})`] = found
       const figures = `${found.seconds} s, ${found.duplicates} consumed twice`
       check(found.ok, `group, ${strategy}, ${commit} commits: ${found.error ?? figures}`)
     }
@@ -110,7 +110,7 @@ function table(results: readonly Result[]): string {
     error !== undefined ? 'failed' : listed(codecs, (found) => found === 'ok'),
     error !== undefined ? 'failed' : listed(groups, ({ ok }) => ok),
   ])
-  const head = ['Client', 'Version', 'Runtime', 'Round trip', 'Consumer group']
+  const head = ['Client', 'Version', 'Runtime', 'Round trip', 'Consumer group (commits)']
   return `${[head, head.map(() => '---'), ...rows].map((row) => `| ${row.join(' | ')} |`).join('\n')}\n`
 }
 
