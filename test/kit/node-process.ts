@@ -33,9 +33,14 @@ export async function killNodes(): Promise<void> {
   await Promise.all([...running].map((node) => node.kill()))
 }
 
-/** Sends SIGSTOP, and resolves when it has taken effect: no thread runs or is in a system call. */
-export async function suspend(pid: number): Promise<void> {
+/** Sends SIGSTOP, and resolves when it has taken effect. */
+export function suspend(pid: number): Promise<void> {
   process.kill(pid, 'SIGSTOP')
+  return untilSuspended(pid)
+}
+
+/** Resolves when no thread of the process runs or is in a system call. */
+export async function untilSuspended(pid: number): Promise<void> {
   const threads = `/proc/${pid}/task`
   const isStopped = (thread: string) => / T [^)]*$/.test(readFileSync(`${threads}/${thread}/stat`, 'latin1'))
   while (!readdirSync(threads).every(isStopped)) await sleep(1)

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BrokerProcess } from '../kit/broker-process.ts'
 import { DiskFaults, type Fault } from '../kit/disk-faults.ts'
+import { untilSuspended } from '../kit/node-process.ts'
 import { FAULT_OPTIONS, forEachHistory, isSelected } from './faults/replay.ts'
 import { verify } from './lib/verify.ts'
 
@@ -27,11 +28,12 @@ await verify('kill-at', FAULT_OPTIONS, async (flags, report) => {
       const { broker, ledger, acting } = await replay.begin(fault, (options) => new BrokerProcess(options))
       let damage: string | null = null
       for (let nth = 1; damage === null && (await isHitAgain(faults, acting)); nth++) {
+        // The broker reports the hit before it suspends itself, and a SIGCONT in between would be lost.
+        await untilSuspended(broker.pid)
         const { call, path } = faults.hit!
         if (isSelected(nth, flags)) {
           hits.push(call)
           const copy = mkdtempSync(`${replay.data}-`)
-          await broker.suspend()
           cpSync(replay.data, copy, { recursive: true })
           // The broker's last responses may still be in the socket.
           await sleep(1)
