@@ -38,7 +38,7 @@ const CHOICE_OF_HASH = 'hasBit(checkedKeys, index) ? hashes.keyHash : hashes.idH
 const LOOK_UP = 'this.#writes.mayBeWritten(hash, fromOffset)'
 const CONTINUITY = 'offset === this.#endOffset && partition.leaderEpoch === this.#leaderEpoch'
 const OWN_CLOCK: Edit = {
-  text: '(leaderMs ?? realClock.wallMs())',
+  text: 'leaderMs ?? realClock.wallMs()',
   bug: 'realClock.wallMs()',
   bundles: ['dist/esm/connect.js'],
 }
