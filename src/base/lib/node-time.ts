@@ -51,14 +51,19 @@ export class NodeTime {
   }
 
   /**
-   * Whether the node has just started, and is about to learn its cluster's time. Until then `expiryMs` is behind by the
-   * node's downtime and more, which does no harm to retention. But a client must not be told that time.
+   * Whether the node is alone, or has learnt its cluster's time since its start. Until then `expiryMs` is behind by the
+   * node's downtime and more, which does no harm to retention, and `stampMs` may be wrong.
    */
+  get isChecked(): boolean {
+    return Number.isNaN(this.#distances[AWAITED_UNTIL]!)
+  }
+
+  /** Whether the time is not checked, but is likely to be within seconds. */
   get awaitsCheck(): boolean {
     return this.ownClock.nowMs() < this.#distances[AWAITED_UNTIL]!
   }
 
-  /** Sets the monotonic time at which `awaitsCheck` ends. NaN ends it now. */
+  /** Sets the monotonic time at which `awaitsCheck` ends. NaN says that the time is checked. */
   awaitCheckUntil(untilMs: number): void {
     this.#distances[AWAITED_UNTIL] = untilMs
   }

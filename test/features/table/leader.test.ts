@@ -116,7 +116,7 @@ test("a verdict that rests on an expiry holds only within its times, by the lead
   expect(await within(earlier, later)).toBe(0)
 })
 
-test("a leader that still waits for its cluster's time takes no verdict that rests on an expiry", () => {
+test("a leader without its cluster's time takes no verdict that rests on an expiry", () => {
   const time = new NodeTime(realClock, createTimeMemory())
   const image = { topics: { byId: () => null, partitionCountOf: () => 1 } }
   const conditions = new Conditions({ time, image } as never, () => time.stampMs())
@@ -132,8 +132,10 @@ test("a leader that still waits for its cluster's time takes no verdict that res
   })
   const judge = () => conditions.judge({ identity: { topicId } } as never, { recordCount: 1 } as never, bytes)
 
-  time.awaitCheckUntil(Number.POSITIVE_INFINITY)
-  expect(judge()).toBe(CONFLICT)
+  for (const untilMs of [Number.POSITIVE_INFINITY, 0]) {
+    time.awaitCheckUntil(untilMs)
+    expect(judge()).toBe(CONFLICT)
+  }
   time.awaitCheckUntil(Number.NaN)
   expect(judge()).toBe(ErrorCode.None)
 })

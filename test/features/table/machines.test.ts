@@ -6,7 +6,7 @@ import { CommittedRecords } from '../../../src/features/table/admin/committed-re
 import { LeaderClock } from '../../../src/features/table/admin/partition-ends.ts'
 import { bitsOf, conditionBytes, conditionIn } from '../../../src/features/table/model/condition.ts'
 import { Put } from '../../../src/features/table/node-api/put.ts'
-import { Turns } from '../../../src/features/table/node-api/put-batch.ts'
+import { PutBatch, Turns } from '../../../src/features/table/node-api/put-batch.ts'
 import { RecentIds } from '../../../src/features/table/node-api/recent-ids.ts'
 import { RecentWrites } from '../../../src/features/table/shard/recent-writes.ts'
 import { seededIntegers } from '../../kit/random.ts'
@@ -135,4 +135,14 @@ test.each([
     expect(shownMs).toBeGreaterThanOrEqual(beforeMs - 0.001)
     expect(shownMs).toBeLessThanOrEqual(realClock.nowMs() + 0.001)
   }
+})
+
+test("a batch that begins a lease has times, so that the leader's clock is checked, and a plain put has none", () => {
+  const timesOf = (wish: object) => {
+    const batch = new PutBatch(1 << 20)
+    batch.add({} as never, new Put({ key: 'k', id: null, value: 'v', lastOffset: undefined, ...wish }, 0))
+    return batch.times
+  }
+  expect(timesOf({ lastOffset: null, ttlMs: 1000 })).toEqual({ notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY })
+  expect([timesOf({ ttlMs: 1000 }), timesOf({ lastOffset: null })]).toEqual([null, null])
 })

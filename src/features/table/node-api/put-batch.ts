@@ -9,6 +9,7 @@ import type { Put } from './put.ts'
 /** A leader reads a batch of this size even if its topic compresses it, and remembers the keys of several. */
 const BATCH_BYTES = 240 * KIB
 const BATCH_PUTS_MAX = 2048
+const ALWAYS: Times = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY }
 
 /** The puts of one key that follow each other in a batch. */
 export interface Run {
@@ -23,7 +24,7 @@ export class PutBatch {
    * retries are those of any idempotent producer.
    */
   isChecked = false
-  /** It is null unless a verdict depends on whether a row has expired. */
+  /** It is null unless a verdict depends on whether a row has expired, or a lease begins. */
   times: Times | null = null
   #count = 0
   #freeBytes: number
@@ -40,6 +41,8 @@ export class PutBatch {
   add(keyPuts: KeyPuts, put: Put): boolean {
     if (this.#count === 0) this.isChecked = put.isChecked
     else if (this.isFull || put.bytes > this.#freeBytes || put.isChecked !== this.isChecked) return false
+    // Even these times are refused by a leader whose time is not checked.
+    if (put.wish.lastOffset !== undefined && put.wish.ttlMs !== undefined) this.times ??= ALWAYS
     this.#count++
     this.#freeBytes -= put.bytes
     const last = this.runs.at(-1)
@@ -51,7 +54,7 @@ export class PutBatch {
   /** The put was judged by a row that expires at this time. */
   relyOn({ wish: { lastOffset, isExpiry } }: Put, deadlineMs: number): void {
     if (lastOffset === undefined) return
-    const { notBeforeMs = 0, beforeMs = Number.POSITIVE_INFINITY } = this.times ?? {}
+    const { notBeforeMs, beforeMs } = this.times ?? ALWAYS
     if (lastOffset === null || isExpiry) this.times = { notBeforeMs: Math.max(notBeforeMs, deadlineMs), beforeMs }
     else this.times = { notBeforeMs, beforeMs: Math.min(beforeMs, deadlineMs) }
   }

@@ -315,7 +315,10 @@ export class Writer {
         if (error.mayBeWritten) put.doubtFrom = Math.min(put.doubtFrom, endOffset)
       }
       if (error instanceof OffsetConflictError || hasCode(error.cause, ErrorCode.InvalidPartitions)) {
-        await this.#catchUp(runs, reader, partition, endOffset > fromOffset ? endOffset : null)
+        const end = endOffset > fromOffset ? endOffset : null
+        const why = whyRefused(end !== null, times !== null && error instanceof OffsetConflictError)
+        for (const { keyPuts } of runs) keyPuts.waitsFor = why
+        await this.#catchUp(runs, reader, partition, end)
         // The leader may have another time than the table has reckoned with.
         if (times !== null) await this.#options.refreshes.of(partition).catch(() => undefined)
         return false
@@ -330,11 +333,6 @@ export class Writer {
   /** Without an end, the leader has another topic or another log than the table knows of. The loader will notice. */
   async #catchUp(runs: readonly Run[], reader: TableReader, partition: number, end: number | null): Promise<void> {
     const { loader, leaders } = this.#options
-    const why =
-      end === null
-        ? 'its leader has other partitions or records than the table'
-        : 'its leader keeps refusing it, because others write faster than the table reads, or write batches of over 1 MiB that are compressed'
-    for (const { keyPuts } of runs) keyPuts.waitsFor = why
     if (end === null) {
       leaders.refreshSoon()
       return pause(BACKOFF_MS)
@@ -363,6 +361,14 @@ export class Writer {
       this.#enqueue(keyPuts)
     })
   }
+}
+
+function whyRefused(isBehind: boolean, mayBeForTime: boolean): string {
+  if (isBehind)
+    return 'its leader keeps refusing it, because others write faster than the table reads, or write batches of over 1 MiB that are compressed'
+  return mayBeForTime
+    ? "it depends on an expiry, and its leader's clock has gone back, or the nodes have not agreed on the time since their start"
+    : 'its leader has other partitions or records than the table'
 }
 
 function growthBy({ wish, valueBytes }: Put, row: StoredRow | undefined, { rows }: TableReader): number {

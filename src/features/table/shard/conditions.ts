@@ -77,8 +77,8 @@ export class Conditions implements ShardPart, WatchTools {
    */
   #isWithin({ notBeforeMs, beforeMs }: Times): boolean {
     const { time } = this.#core
-    // The table refreshes after a conflict, and that waits for the check.
-    if (time.awaitsCheck) return false
+    // By such a time an expired lease could be renewed, and a new one could end early. The table tries again.
+    if (!time.isChecked) return false
 
     const leaderMs = time.expiryMs()
     return Math.min(leaderMs, this.#stampMs()) >= notBeforeMs && leaderMs < beforeMs
