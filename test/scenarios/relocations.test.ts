@@ -154,6 +154,13 @@ test('a throttled move shows its future replica, and leaves nothing when it is c
   await throttleMoves(admin, 1, null)
 })
 
+test('a quota on the new disk ends the move, and is named', async () => {
+  await filled('quota', FIRST)
+  faults.arm({ ...FULL_DISK, action: 'EDQUOT', calls: ['write'], path: 'second/*-future/*', nth: 2 })
+  expect(await millrace(`disk move quota 0 ${SECOND}`)).toMatch(/^1 millrace: quota-0 has not moved: write .* EDQUOT/)
+  faults.disarm()
+})
+
 test('a full disk ends the move, and neither directory fails', async () => {
   const values = await filled('full', FIRST)
   faults.arm({ ...FULL_DISK, calls: ['write'], path: 'second/*-future/*', nth: 2 })

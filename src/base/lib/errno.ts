@@ -11,7 +11,9 @@ const ERRNOS: Readonly<Record<string, number>> = isWindows
 
 /** Returns EIO, ENOSPC and so on. */
 export function errnoName(errno: number): string {
-  return getSystemErrorName(-errno)
+  // libuv has no name for some, among them EDQUOT.
+  const name = getSystemErrorMap().get(-errno)?.[0] ?? Object.keys(ERRNOS).find((each) => ERRNOS[each] === errno)
+  return name ?? getSystemErrorName(-errno)
 }
 
 /** The number of an errno's name. An unknown name counts as EIO. */

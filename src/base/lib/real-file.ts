@@ -2,7 +2,9 @@
 //
 // Owner: the thread that opened it. The descriptor is closed when that thread ends.
 // Invariant: no call uses the descriptor once it is closed, since the kernel gives its number to the next file.
+
 import { DiskError, type DiskFile } from './env.ts'
+import { errnoName } from './errno.ts'
 import { type FileCalls, nodeFiles } from './file-calls.ts'
 
 /** This is the unit of st_blocks on every file system. */
@@ -102,5 +104,6 @@ export function diskError(operation: string, path: string, error: unknown): Disk
 
 /** The error may come from another realm than this module, so it is recognized by its code, not its class. */
 export function codeOf(error: unknown): string | undefined {
-  return (error as NodeJS.ErrnoException).code
+  const { code, errno } = error as NodeJS.ErrnoException
+  return errno !== undefined && code === `Unknown system error ${errno}` ? errnoName(-errno) : code
 }

@@ -5,6 +5,7 @@
 // it has returned, so leave file descriptors open until PROGRESS_DONE has reached the last ticket.
 
 import { fdatasync, write, writev } from 'node:fs'
+import { errnoName } from '../../lib/errno.ts'
 import { setTimeout } from '../../lib/timers.ts'
 import {
   type ArenaBytes,
@@ -144,7 +145,8 @@ export class StandInDiskQueue implements DiskQueue {
     else writev(task.descriptor, slices, position, onWritten)
   }
 
-  #waitsForRoom({ code = '' }: NodeJS.ErrnoException): boolean {
+  #waitsForRoom(error: NodeJS.ErrnoException): boolean {
+    const code = errnoName(errnoOfFailure(error))
     if (!noRoom.has(code) || Atomics.load(this.#progress, PROGRESS_PATIENT) === 0) return false
     this.#publishWaiting(1)
     return true
