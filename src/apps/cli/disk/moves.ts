@@ -17,6 +17,7 @@ const POLL_MS_MIN = 50
 const POLL_MS_MAX = 1000
 
 const UNEXPLAINED = "its move was cancelled, or the broker's log has the reason"
+const OFFLINE = 'is in a directory that has failed. It may have moved before that, so keep both disks'
 
 /** A response has no messages, so these are used. */
 const REFUSALS: Readonly<Record<number, string>> = {
@@ -56,7 +57,7 @@ export async function moveAll(broker: Broker, moves: readonly SizedMove[], termi
   let amount: Amount | null = null
   const wait = async () => {
     for (let pollMs = POLL_MS_MIN; ; pollMs = Math.min(2 * pollMs, POLL_MS_MAX)) {
-      const { isIn, futures } = placesIn(await logDirsOf(broker.client))
+      const { isIn, isKnown, futures } = placesIn(await logDirsOf(broker.client))
       const { relocations, failures } = await reportOf(broker)
       const [running] = relocations
       // The broker removes a replica's old files after it has shown the new directory.
@@ -65,9 +66,12 @@ export async function moveAll(broker: Broker, moves: readonly SizedMove[], termi
       const left = begun.filter(isUnderWay)
       if (left.length === 0) {
         const reasons = new Map(failures.map((each) => [nameOf(each), shownText(each.reason)]))
-        return begun
-          .filter((move) => !isIn(move))
-          .map((move) => `${nameOf(move)} has not moved: ${reasons.get(nameOf(move)) ?? UNEXPLAINED}`)
+        const lineOf = (move: SizedMove) => {
+          const reason = reasons.get(nameOf(move))
+          if (reason === undefined && !isKnown(move)) return `${nameOf(move)} ${OFFLINE}`
+          return `${nameOf(move)} has not moved: ${reason ?? UNEXPLAINED}`
+        }
+        return begun.filter((move) => !isIn(move)).map(lineOf)
       }
       const leftBytes = left.reduce((sum, { bytes }) => sum + bytes, 0)
       const done = total - leftBytes + (running?.copiedBytes ?? 0)
@@ -85,6 +89,7 @@ function placesIn(directories: readonly LogDir[]) {
   const known = new Map(directories.flatMap(({ path, replicas }) => replicas.map((each) => [nameOf(each), path])))
   return {
     isIn: (move: DirectoryMove) => (known.has(nameOf(move)) ? known.get(nameOf(move)) === move.to : areAllOnline),
+    isKnown: (move: DirectoryMove) => known.has(nameOf(move)),
     futures: new Set(directories.flatMap(({ futures }) => futures.map(nameOf))),
   }
 }
