@@ -225,6 +225,7 @@ class Relocation {
 
   async #handOver(): Promise<Obstacle | null> {
     const { shards, notes } = this.#options
+    this.#order.onWaiting('its clients wait for the switch, which needs room on both disks and in the first directory')
     const log = await this.#source.freezeLog()
     if (isObstacle(log)) return log
     const obstacle = await shards().get(this.#targetIndex)!.adoptCopy(this.#futurePath, log)
