@@ -10,6 +10,11 @@ const TOPIC = 'orders'
 const INTERVAL_MS = 100
 /** This is well below the 30 s after which clients give up a request by themselves. */
 const MOVE_MS_MAX = 15_000
+/**
+ * franz-go asks for metadata every 5 s at most, and may ask the old leader three times in a row: as the last broker of
+ * one round, as its seed, and as the first broker of the next round.
+ */
+const FRANZ_GO_MOVE_MS_MAX = 22_000
 
 export async function moveClientsOn({ directory, check }: Report, network: TestNetwork): Promise<void> {
   const rolesOf = (id: number) => (id === 1 ? 'broker,controller' : 'broker')
@@ -31,7 +36,7 @@ export async function moveClientsOn({ directory, check }: Report, network: TestN
     )
     const ms = Math.round(performance.now() - electedMs)
     check(
-      hasMoved && ms <= MOVE_MS_MAX,
+      hasMoved && ms <= (name === 'franz-go' ? FRANZ_GO_MOVE_MS_MAX : MOVE_MS_MAX),
       `${name} goes on ${ms} ms after the election, and gave up ${producer.failedCount}`,
     )
     producer.stop()
