@@ -174,3 +174,14 @@ test.each([
   const { endOffset, damage } = await recover(disk, { config, isSparse, lastStop: 'kill' })
   expect([endOffset, damage?.isShort]).toEqual([2, isShort])
 })
+
+test.each([
+  [2 ** 30, 2 ** 30 + 1],
+  [2 ** 40, 2],
+])('after a power cut, a sparse log whose last batch has the offset %d ends at %d', async (baseOffset, expectedEnd) => {
+  const disk = await diskWith([0, 1])
+  disk.setBytes(pathOf(0), Buffer.concat([disk.bytesOf(pathOf(0)), batchOf(['v'], { baseOffset })]))
+  const config = topicSettings(new Map([['millrace.durability', 'os']]), () => undefined)
+  const { endOffset } = await recover(disk, { config, isSparse: true, lastStop: 'power cut' })
+  expect(endOffset).toBe(expectedEnd)
+})

@@ -35,6 +35,7 @@ import type { ProducerState } from '../producers/producer-state.ts'
 import { Transactions } from '../producers/transactions.ts'
 import { storeAborted } from '../segment/aborted-index.ts'
 import { storeIndexes } from '../segment/index-files.ts'
+import { RELATIVE_OFFSET_MAX } from '../segment/rolling.ts'
 import { SEGMENT_GAP_MAX, Segment, segmentPath } from '../segment/segment.ts'
 import { removeSegmentFiles } from '../segment/segment-files.ts'
 import { forEachBatch } from './batch-iteration.ts'
@@ -179,9 +180,15 @@ function skipHole({ damage }: WalkOptions, walked: Walked, offset: number): void
  * Returns an upper bound for a segment's offsets. No CRC covers them, so in a log with gaps only this detects one that
  * is too large.
  */
-function endOf({ mayHaveGaps, isSparse, syncedOffset }: WalkOptions, nextBase: number | undefined): number {
-  if (!mayHaveGaps) return (isSparse ? nextBase : undefined) ?? Number.POSITIVE_INFINITY
-  return nextBase ?? (syncedOffset > 0 ? syncedOffset : Number.POSITIVE_INFINITY)
+function endOf(
+  { mayHaveGaps, isSparse, syncedOffset }: WalkOptions,
+  base: number,
+  nextBase: number | undefined,
+): number {
+  if (mayHaveGaps) return nextBase ?? (syncedOffset > 0 ? syncedOffset : Number.POSITIVE_INFINITY)
+  if (!isSparse) return Number.POSITIVE_INFINITY
+  // A power cut may garble the first bytes of a batch and no others, which makes its offset huge.
+  return Math.min(nextBase ?? Number.POSITIVE_INFINITY, base + RELATIVE_OFFSET_MAX + 1)
 }
 
 /**
@@ -269,7 +276,7 @@ async function walkSegment(options: WalkOptions, walked: Walked, nextBase: numbe
     const isUnproven = options.committedEndMax !== options.syncedOffset && size > segment.drainedBytes
     if (isUnproven) await settleFile(file, options.evictFile)
     const readable = new ReadablePart(file)
-    const endOffset = endOf(options, nextBase)
+    const endOffset = endOf(options, segment.baseOffset, nextBase)
     await forEachBatch(readable, segment.drainedBytes, size, {
       mayFollow: (view, at) => {
         const baseOffset = batchBaseOffset(view, at)
