@@ -1,5 +1,8 @@
 // A connection moves to the shard of its partitions, which its client must not notice.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { SOFTWARE } from '../../src/base/model/protocol-values.ts'
+import { apiVersionsApi } from '../../src/base/wire/generated/18-api-versions.ts'
+import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { type Client, createTopic, fetchAll, metadata, produce, readAll } from '../kit/client.ts'
 import { seededRandom } from '../kit/random.ts'
@@ -44,6 +47,18 @@ test('of two producers to one partition, the one on the other shard moves', asyn
   second!.close()
   const other = await broker.connect()
   while (counted('openConnections') !== open - 1) await metadata(other, ['one'])
+})
+
+test("a connection that has moved still names its client's software", async () => {
+  const clients = await broker.connectMany(2)
+  const software = { ...SOFTWARE, clientSoftwareName: 'till', clientSoftwareVersion: '7' }
+  for (const client of clients) await client.call(apiVersionsApi, software, 3)
+  await createTopic(clients[0]!, 'named', 1)
+  const moved = counted('connectionsMoved')
+  await Promise.all(clients.map((client) => produceEach(client, 'named', 0, 'a')))
+  expect(counted('connectionsMoved')).toBe(moved + 1)
+  const listed = (await millrace('cluster connections', `127.0.0.1:${broker.port}`)).join('\n')
+  expect(listed.match(/till 7/g)).toHaveLength(2)
 })
 
 /** Reads a partition to its end. With `epoch` 0 it uses a fetch session (KIP-227), as Java's client does. */

@@ -24,6 +24,7 @@ const ID_MASK = 2 ** 30 - 1
 
 /** What a shard knows of a socket that it passes on, or a handshake of one that it has secured. */
 interface SocketNote extends KnownIdentity {
+  readonly clientSoftware?: string
   readonly shareSessions?: readonly MovedSession[]
 }
 
@@ -88,6 +89,7 @@ export class Connections {
       connection.countedFromMs = this.#options.clock.nowMs()
       connection.isTrusted = isKnown
       if (use !== undefined) connection.use = use
+      connection.clientSoftware = note.clientSoftware ?? ''
       connection.isIntroduced = isKnown
       counters.add(COUNTER.openConnections, 1)
       for (const session of note.shareSessions ?? []) this.#options.onShareSession(session, connection)
@@ -126,7 +128,8 @@ export class Connections {
     const descriptor = reactor.release(connection.number)
     if (descriptor < 0) return -1
     const identity = sessions?.isSecured(connection.listenerName) ? identityOf(connection) : {}
-    const note: SocketNote = { ...identity, shareSessions: connection.shareSessions?.takeAlong() ?? [] }
+    const shareSessions = connection.shareSessions?.takeAlong() ?? []
+    const note: SocketNote = { ...identity, clientSoftware: connection.clientSoftware, shareSessions }
     native.attachNote(descriptor, JSON.stringify(note))
     connection.isClosed = true
     connection.closeFollowerSession()
