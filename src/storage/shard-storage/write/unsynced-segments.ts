@@ -9,7 +9,8 @@
 //
 // Invariants:
 // - At most one task here works on a segment at a time, so that its `.snapshot` file has one writer.
-// - A segment leaves only after its fsync, or after `onFailure`. A checkpoint takes every other segment for durable.
+// - A checkpoint takes a segment for durable if it neither waits here nor has an fsync in flight. So `onFailure` is
+//   called before a failed fsync stops being in flight.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import { forEachLimited } from '../../../base/lib/limited.ts'
