@@ -105,5 +105,6 @@ export function diskError(operation: string, path: string, error: unknown): Disk
 /** The error may come from another realm than this module, so it is recognized by its code, not its class. */
 export function codeOf(error: unknown): string | undefined {
   const { code, errno } = error as NodeJS.ErrnoException
+  // Node gives this code to an errno that libuv cannot name, such as EDQUOT.
   return errno !== undefined && code === `Unknown system error ${errno}` ? errnoName(-errno) : code
 }
