@@ -8,7 +8,7 @@ import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { UnreadableError } from '../../../client/unreadable.ts'
 import { CommittedRecords, copyOf } from './committed-records.ts'
 import { Feed, type KeyedRecord } from './feed.ts'
-import { type LeaderClock, partitionEnds } from './partition-ends.ts'
+import { type PartitionEnd, partitionEnds } from './partition-ends.ts'
 
 /** A scan that waits looks this often whether it was called off. */
 const POLL_MS = 100
@@ -23,16 +23,17 @@ export interface KeyScan {
   readonly signal: AbortSignal
   /** Hears that the key's newest records are left out, because their transaction is still open. */
   readonly onHeld?: (partition: number, fromOffset: number) => void
-  readonly onClock?: (partition: number, clock: LeaderClock) => void
+  readonly onEnd?: (partition: number, end: PartitionEnd) => void
 }
 
 /** Yields the key's records in one partition, the oldest first, up to the end that the partition has at the start. */
 export async function* recordsOfKey(scan: KeyScan, partition: number): AsyncGenerator<KeyedRecord, void, undefined> {
   const { leaders, budget, key, timeoutMs, signal } = scan
   const query = { partitions: [partition], partitionCount: null, timeoutMs, signal }
-  const { start, end, clock } = (await partitionEnds(leaders, query)).get(partition)!
+  const partitionEnd = (await partitionEnds(leaders, query)).get(partition)!
+  const { start, end } = partitionEnd
   const starts = new Map([[partition, start]])
-  scan.onClock?.(partition, clock)
+  scan.onEnd?.(partition, partitionEnd)
 
   const committed = new CommittedRecords()
   const alarm = new Alarm()

@@ -11,11 +11,11 @@ import { InputError, type Terminal } from '../../../apps/cli/terminal.ts'
 import { keyRuleOf } from '../../../client/admin/key-placement.ts'
 import { ignoreRefusal, RETRY_TIMEOUT_MS } from '../../../client/routing/retries.ts'
 import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
-import { expiryOf } from '../admin/expiry.ts'
+import { expiryOf, leadOf } from '../admin/expiry.ts'
 import type { KeyedRecord } from '../admin/feed.ts'
 import { type KeyScan, recordsOfKey } from '../admin/key-history.ts'
 import { placesOf } from '../admin/key-places.ts'
-import type { LeaderClock } from '../admin/partition-ends.ts'
+import type { PartitionEnd } from '../admin/partition-ends.ts'
 
 interface GetOptions extends PrintOptions {
   readonly history?: boolean
@@ -66,14 +66,14 @@ async function get(topic: string, key: Buffer, options: GetOptions, terminal: Te
     const leaders = new TopicLeaders(router, topic, 'consumer')
     await leaders.open(fail)
     const { partitions, isOrdered, isCopied } = await partitionsOf(leaders, key, options)
-    const clocks = new Map<number, LeaderClock>()
+    const ends = new Map<number, PartitionEnd>()
     const scan: KeyScan = {
       leaders,
       key,
       budget: { bytesMax: FETCHED_BYTES_MAX, usedBytes: 0 },
       timeoutMs: RETRY_TIMEOUT_MS,
       signal: failing.signal,
-      onClock: (partition, clock) => clocks.set(partition, clock),
+      onEnd: (partition, end) => ends.set(partition, end),
       onHeld: (partition, offset) =>
         router.notify(`${topic}-${partition}: an open transaction has the key: offsets from ${offset} on are left out`),
     }
@@ -98,7 +98,9 @@ async function get(topic: string, key: Buffer, options: GetOptions, terminal: Te
     if (newest.record.value === null)
       throw new InputError(`the key was deleted at offset ${newest.record.offset} of ${topic}-${newest.partition}`)
     const expiryMs = expiryOf(newest.record)
-    if (expiryMs <= clocks.get(newest.partition)!.nowMs())
+    const { clock, doubtMs } = ends.get(newest.partition)!
+    const leaderMs = clock.nowMs()
+    if (expiryMs <= leaderMs + leadOf(newest.record.timestamp, leaderMs, doubtMs))
       throw new InputError(`the key has expired at ${new Date(expiryMs).toJSON()}`)
     await print(newest)
   } finally {

@@ -7,7 +7,7 @@
 //   byte 20   16 bytes   topicId
 //   byte 36   the rest   checkedKeys
 //
-// The kind TIMED has `notBeforeMs` and `beforeMs` at byte 36, as two float64, and `checkedKeys` behind them.
+// The kind TIMED has `notBeforeMs`, `beforeMs` and `doubtMs` at byte 36, as float64, and `checkedKeys` behind them.
 import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
 import { viewOf } from '../../../base/lib/view-of.ts'
 import { type Uuid, uuidFromWords, uuidToWords } from '../../../base/model/uuid.ts'
@@ -22,7 +22,7 @@ const UNTIMED = 1
 const TIMED = 2
 const TOPIC_ID_AT = 20
 const TIMES_AT = 36
-const TIMES_BYTES = 16
+const TIMES_BYTES = 24
 
 export interface Condition {
   /** The table has placed the keys for this topic, with this many partitions. */
@@ -45,6 +45,8 @@ export interface Condition {
 export interface Times {
   readonly notBeforeMs: number
   readonly beforeMs: number
+  /** The table takes the leader's timestamps to be this far ahead of those times. */
+  readonly doubtMs: number
 }
 
 export function bitsOf(flags: readonly boolean[]): Uint8Array {
@@ -67,6 +69,7 @@ export function conditionBytes(condition: Condition): Uint8Array {
   if (times !== undefined) {
     view.setFloat64(TIMES_AT, times.notBeforeMs)
     view.setFloat64(TIMES_AT + 8, times.beforeMs)
+    view.setFloat64(TIMES_AT + 16, times.doubtMs)
   }
   bytes.set(checkedKeys, keysAt(kind))
   return bytes
@@ -88,7 +91,11 @@ export function conditionIn(bytes: Uint8Array, recordCount: number): Condition |
     lastEpoch: view.getInt32(8),
     checkedKeys: bytes.subarray(keysAt(kind)),
     ...(kind === TIMED && {
-      times: { notBeforeMs: view.getFloat64(TIMES_AT), beforeMs: view.getFloat64(TIMES_AT + 8) },
+      times: {
+        notBeforeMs: view.getFloat64(TIMES_AT),
+        beforeMs: view.getFloat64(TIMES_AT + 8),
+        doubtMs: view.getFloat64(TIMES_AT + 16),
+      },
     }),
   }
 }

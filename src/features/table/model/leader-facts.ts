@@ -3,9 +3,10 @@
 //   byte 0    float64    leaderMs
 //   byte 8    float64    start
 //   byte 16   float64    lossMs
+//   byte 24   float64    doubtMs
 import { viewOf } from '../../../base/lib/view-of.ts'
 
-const BYTES = 24
+const BYTES = 32
 
 export interface LeaderFacts {
   /** The wall time by which the leader expires things. */
@@ -14,11 +15,13 @@ export interface LeaderFacts {
   readonly start: number
   /** The time at which an operator has last accepted a loss of the partition's records, or 0. */
   readonly lossMs: number
+  /** While the leader doubts a jump of its clock, its timestamps are this far ahead of `leaderMs`. Otherwise it is 0. */
+  readonly doubtMs: number
 }
 
-export function factsBytes({ leaderMs, start, lossMs }: LeaderFacts): Uint8Array {
+export function factsBytes({ leaderMs, start, lossMs, doubtMs }: LeaderFacts): Uint8Array {
   const bytes = new Uint8Array(BYTES)
-  for (const [index, value] of [leaderMs, start, lossMs].entries()) viewOf(bytes).setFloat64(8 * index, value)
+  for (const [index, value] of [leaderMs, start, lossMs, doubtMs].entries()) viewOf(bytes).setFloat64(8 * index, value)
   return bytes
 }
 
@@ -26,6 +29,11 @@ export function factsBytes({ leaderMs, start, lossMs }: LeaderFacts): Uint8Array
 export function factsIn(bytes: Uint8Array | undefined): LeaderFacts | null {
   if (bytes === undefined || bytes.length < BYTES) return null
   const view = viewOf(bytes)
-  const facts = { leaderMs: view.getFloat64(0), start: view.getFloat64(8), lossMs: view.getFloat64(16) }
+  const facts = {
+    leaderMs: view.getFloat64(0),
+    start: view.getFloat64(8),
+    lossMs: view.getFloat64(16),
+    doubtMs: view.getFloat64(24),
+  }
   return Object.values(facts).every((value) => value >= 0 && value <= Number.MAX_SAFE_INTEGER) ? facts : null
 }

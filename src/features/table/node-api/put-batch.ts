@@ -9,7 +9,9 @@ import type { Put } from './put.ts'
 /** A leader reads a batch of this size even if its topic compresses it, and remembers the keys of several. */
 const BATCH_BYTES = 240 * KIB
 const BATCH_PUTS_MAX = 2048
-const ALWAYS: Times = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY }
+const ALWAYS: Span = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY }
+
+type Span = Omit<Times, 'doubtMs'>
 
 /** The puts of one key that follow each other in a batch. */
 export interface Run {
@@ -25,7 +27,7 @@ export class PutBatch {
    */
   isChecked = false
   /** It is null unless a verdict depends on whether a row has expired, or a lease begins. */
-  times: Times | null = null
+  times: Span | null = null
   #count = 0
   #freeBytes: number
 

@@ -9,7 +9,7 @@
 import { isPromise } from 'node:util/types'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import { copyOf } from '../admin/committed-records.ts'
-import { expiryOf } from '../admin/expiry.ts'
+import { expiryOf, leadOf } from '../admin/expiry.ts'
 import type { KeyedRecord } from '../admin/feed.ts'
 import { TableError } from './errors.ts'
 import { bytesOfName, shownKey } from './keys.ts'
@@ -20,7 +20,7 @@ import { type Decoder, type Values, withValue } from './values.ts'
 /** A row takes about this much beside its key and its value. bench/tables.ts measures it. */
 const ROW_OVERHEAD_BYTES = 128
 /** A row that expires takes this much more. It is an estimate. */
-const EXPIRY_BYTES = 112
+const EXPIRY_BYTES = 136
 
 export interface StoredRow {
   readonly offset: number
@@ -39,8 +39,10 @@ interface ReduceFailure {
   readonly error: TableError
 }
 
-/** `deadlineMs` is by the clock of the partition's leader. */
+/** `deadlineMs` is by the time with which the partition's leader expires things. */
 export interface Expiry extends Timed {
+  /** This is the same moment by the time that has stamped the row. */
+  readonly expiresAt: number
   readonly key: string
   readonly partition: number
   readonly offset: number
@@ -54,6 +56,8 @@ export interface RowsOptions {
   readonly reduce: TableOptions<unknown, unknown>['reduce']
   /** Returns the time of the partition's leader. */
   nowMsOf(partition: number): number
+  /** Returns how far that leader's timestamps are ahead of this time. The result never changes. */
+  doubtMsOf(partition: number): number
   onReduceFailure(error: TableError): void
 }
 
@@ -129,11 +133,13 @@ export class Rows {
 
   apply(key: string, record: KeyedRecord, partition: number): void {
     const row = this.#applyTo(this.#proper, key, record)
-    const deadlineMs = expiryOf(record)
-    if (row === undefined || !Number.isFinite(deadlineMs)) return
+    const expiresAt = expiryOf(record)
+    if (row === undefined || !Number.isFinite(expiresAt)) return
 
-    const isAnnounced = deadlineMs <= this.#options.nowMsOf(partition)
-    row.expiry = { key, partition, offset: row.offset, deadlineMs, heapIndex: -1, isAnnounced }
+    const leaderMs = this.#options.nowMsOf(partition)
+    const deadlineMs = expiresAt - leadOf(record.timestamp, leaderMs, this.#options.doubtMsOf(partition))
+    const isAnnounced = deadlineMs <= leaderMs
+    row.expiry = { key, partition, offset: row.offset, expiresAt, deadlineMs, heapIndex: -1, isAnnounced }
     this.bytes += EXPIRY_BYTES
     if (!this.#expiring.has(partition)) this.#expiring.set(partition, new Deadlines())
     if (isAnnounced) this.expired.add(row.expiry)
@@ -175,7 +181,7 @@ export class Rows {
       rows.delete(key)
       return undefined
     }
-    const hadExpired = before?.expiry !== undefined && before.expiry.deadlineMs <= record.timestamp
+    const hadExpired = before?.expiry !== undefined && before.expiry.expiresAt <= record.timestamp
     const row =
       this.#options.reduce === undefined
         ? this.#kept(record)
@@ -220,7 +226,7 @@ export class Rows {
 export function shownRow(row: StoredRow | undefined): TableRow<unknown> | undefined {
   if (row === undefined) return undefined
   const { offset, data, decoder, expiry } = row
-  const rest = expiry === undefined ? { offset } : { offset, expiresAt: expiry.deadlineMs }
+  const rest = expiry === undefined ? { offset } : { offset, expiresAt: expiry.expiresAt }
   return decoder === null
     ? { value: data, ...rest }
     : withValue(rest, () => decoder(bytesOfName(data as string), offset))

@@ -80,6 +80,8 @@ export class PartitionState {
 const REDUCE_NOTICES_MAX = 10
 /** Puts slow down to the pace of the ids that a table reads. One writer that does not must not stop them for longer. */
 const ID_PAUSE_MS_MAX = 60_000
+/** A leader's doubt drifts with its clock. Puts that are this near to an expiry are refused, and go again. */
+const DOUBT_DRIFT_MS_MAX = 1000
 
 export class TableReader {
   readonly layout: Layout
@@ -116,6 +118,7 @@ export class TableReader {
       values,
       reduce,
       nowMsOf: (partition) => this.partitions[partition]!.clock.nowMs(),
+      doubtMsOf: (partition) => ends.get(partition)!.doubtMs,
       onReduceFailure: ({ message }) =>
         this.#reduceFailureCount++ < REDUCE_NOTICES_MAX && leaders.router.notify(message),
     })
@@ -154,9 +157,14 @@ export class TableReader {
     return realClock.nowMs() >= this.#idsPausedUntilMs && this.ids.bytes < 2 * this.#options.bytesMax
   }
 
-  /** The reader becomes outdated if the log no longer has what it has read. */
-  learn(partition: number, { start, lossMs, clock }: PartitionEnd): void {
+  /** The reader becomes outdated if the log no longer has what it has read, or if its rows' deadlines are wrong. */
+  learn(partition: number, { start, lossMs, doubtMs, clock }: PartitionEnd): void {
     const state = this.partitions[partition]!
+    // The rows are shown until the next reader has loaded, so they keep the clock that fits their deadlines.
+    if (Math.abs(doubtMs - state.first.doubtMs) > DOUBT_DRIFT_MS_MAX) {
+      this.#options.onOutdated(`the leader of partition ${partition} has begun or ceased to doubt a jump of its clock`)
+      return
+    }
     state.clock = state.clock.combinedWith(clock)
     if (lossMs > state.first.lossMs) this.#options.onOutdated(`partition ${partition} has lost records`)
     else if (start > state.first.start) this.#options.onOutdated(`partition ${partition} begins at offset ${start} now`)

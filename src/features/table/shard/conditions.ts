@@ -73,15 +73,17 @@ export class Conditions implements ShardPart, WatchTools {
   }
 
   /**
-   * The stamp is from the start of the tick. It must not precede an expiry either, or two leases would overlap by it.
+   * A row expires by one of the leader's two times, so both must fit. The stamp is from the start of the tick, and must
+   * not precede an expiry either, or two leases would overlap by it.
    */
-  #isWithin({ notBeforeMs, beforeMs }: Times): boolean {
+  #isWithin({ notBeforeMs, beforeMs, doubtMs }: Times): boolean {
     const { time } = this.#core
     // By such a time an expired lease could be renewed, and a new one could end early. The table tries again.
     if (!time.isChecked) return false
 
     const leaderMs = time.expiryMs()
-    return Math.min(leaderMs, this.#stampMs()) >= notBeforeMs && leaderMs < beforeMs
+    const byStampMs = this.#stampMs() - doubtMs
+    return Math.min(leaderMs, byStampMs) >= notBeforeMs && Math.max(leaderMs, byStampMs) < beforeMs
   }
 
   #watchOf(log: PartitionLog): KeyWatch {

@@ -34,12 +34,14 @@ export function currentEnds({ core, reading, options }: FeatureHost): RequestPol
       const start = await ownerCalls.call(route, 'offsetFor', { ...query, timestamp: EARLIEST })
       const { image, time } = core
       const lossMs = ACCEPTED_LOSS.get(image, { topicId: route.topic.image.topicId, partition: route.partition }) ?? 0
+      // Before the check the two times differ by the node's downtime, which is no jump.
+      const doubtMs = time.isChecked ? time.doubtMs() : 0
       return {
         errorCode: error || start.error,
         offset,
         leaderEpoch,
         timestamp: image.topics.partitionCountOf(route.topic.image),
-        facts: factsBytes({ leaderMs: time.expiryMs(), start: Math.min(start.offset, offset), lossMs }),
+        facts: factsBytes({ leaderMs: time.expiryMs(), start: Math.min(start.offset, offset), lossMs, doubtMs }),
       }
     },
   }

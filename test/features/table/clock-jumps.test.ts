@@ -1,0 +1,58 @@
+// Rows that expire, on a single node that doubts a jump of its clock.
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { DAY_MS, HOUR_MS } from '../../../src/base/lib/units.ts'
+import { leadOf } from '../../../src/features/table/admin/expiry.ts'
+import { millrace } from '../../apps/cli/millrace.ts'
+import { connect } from '../../apps/node-api/package.ts'
+import { startBroker } from '../../kit/broker-process.ts'
+import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
+import { SettableClock } from '../../kit/settable-clock.ts'
+import { until } from '../../kit/until.ts'
+
+const CONFLICT = { code: 'ERR_KEY_CONFLICT' }
+
+test.each([
+  ['ahead', 30 * DAY_MS],
+  ['back', -2 * HOUR_MS],
+])('after a jump %s, an older row keeps its life, and a new lease has its own length', async (_, jumpMs) => {
+  const directory = temporaryDirectory('clock-jumps')
+  const clock = new SettableClock(join(directory, 'clock'))
+  const settings = { 'log.retention.check.interval.ms': 100 }
+  const broker = await startBroker({ directory: join(directory, 'data'), settings, ...clock.launch })
+  const bootstrap = `127.0.0.1:${broker.port}`
+  const log = await connect({ bootstrap, onNotice: () => undefined })
+  onTestFinished(async () => {
+    await log.close()
+    await broker.kill()
+    await removeDirectory(directory)
+  })
+  const holder = await log.table('locks', { partitions: 1 })
+  const older = await holder.put('older', 'holder', { lastOffset: null, ttlMs: HOUR_MS })
+
+  clock.set(jumpMs)
+  await until(() => broker.log.includes('the clock has jumped'))
+  const rival = await log.table('locks')
+  await expect(rival.put('older', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
+  await holder.put('older', 'holder', { lastOffset: older.offset, ttlMs: HOUR_MS })
+
+  const taken = await holder.put('new', 'holder', { lastOffset: null, ttlMs: HOUR_MS })
+  await expect(rival.put('new', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
+  const renewed = await holder.put('new', 'holder', { lastOffset: taken.offset, ttlMs: 200 })
+  await rival.refresh()
+  await until(() => rival.get('new') === undefined)
+  await expect(holder.put('new', 'holder', { lastOffset: renewed.offset })).rejects.toMatchObject(CONFLICT)
+  await rival.put('new', 'rival', { lastOffset: null, ttlMs: HOUR_MS })
+
+  clock.set(0)
+  await until(() => broker.log.includes('the clock is trusted again'))
+  await expect(holder.put('new', 'holder', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
+  expect(await millrace('get locks older', bootstrap)).toContain('holder')
+})
+
+test('a second jump does not shorten the rows of the first', () => {
+  const leaderMs = 1_700_000_000_000
+  const stampedMs = leaderMs + 2 * HOUR_MS
+  expect(leadOf(stampedMs, leaderMs, 2 * HOUR_MS)).toBe(2 * HOUR_MS)
+  expect(leadOf(stampedMs, leaderMs, 30 * DAY_MS)).toBe(0)
+})
