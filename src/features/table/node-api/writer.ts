@@ -367,7 +367,7 @@ function whyRefused(isBehind: boolean, mayBeForTime: boolean): string {
   if (isBehind)
     return 'its leader keeps refusing it, because others write faster than the table reads, or write batches of over 1 MiB that are compressed'
   return mayBeForTime
-    ? "it depends on an expiry, and its leader's clock has gone back, or the nodes have not agreed on the time since their start"
+    ? "it depends on an expiry, and its leader's clock has gone back, or most brokers have not agreed on the time since their start. See millrace status"
     : 'its leader has other partitions or records than the table'
 }
 

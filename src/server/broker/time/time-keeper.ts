@@ -28,6 +28,7 @@ export class TimeKeeper {
   /** Without a controller that compares clocks, the guard judges the node's own. */
   #source: 'own clock' | 'majority' | 'none yet'
   #hasHeardController = false
+  #hasWarnedOfWait = false
   #wasWrong = false
   #isClosed = false
   #storing: Promise<void> = Promise.resolve()
@@ -84,8 +85,13 @@ export class TimeKeeper {
 
   /** The controller has responded without a time that the node can use. */
   onNoClusterTime(): void {
-    if (!this.#hasHeardController) this.#time.awaitCheckUntil(this.#time.ownClock.nowMs() + CHECK_WAIT_MS)
+    const time = this.#time
+    if (!this.#hasHeardController) time.awaitCheckUntil(time.ownClock.nowMs() + CHECK_WAIT_MS)
     this.#hasHeardController = true
+    if (time.isChecked || time.awaitsCheck || this.#hasWarnedOfWait) return
+
+    this.#hasWarnedOfWait = true
+    this.#log.warn('retention lags and leases wait until most brokers run and agree on the time: see millrace status')
   }
 
   /** Resolves when no write is in flight. The next start knows of a jump that has just happened. */

@@ -12,15 +12,16 @@ const SETTINGS = {
   'millrace.retention.clock.jump.max.ms': HOUR_MS,
   'log.retention.check.interval.ms': MINUTE_MS,
 }
-const LOG = { info() {}, warn() {}, error() {} }
 
 async function start(disk: FakeDisk, wallMs: number) {
   let passedMs = 0
   const clock = { nowMs: () => 17 + passedMs, wallMs: () => wallMs + passedMs, sleep: async () => {} }
   const time = new NodeTime(clock, createTimeMemory())
-  const keeper = await TimeKeeper.open(disk, '', time, SETTINGS as never, LOG as never)
+  const warnings: unknown[] = []
+  const log = { info() {}, warn: (line: unknown) => warnings.push(line), error() {} }
+  const keeper = await TimeKeeper.open(disk, '', time, SETTINGS as never, log as never)
   onTestFinished(() => keeper.close())
-  return { time, keeper, pass: (ms: number) => (passedMs += ms) }
+  return { time, keeper, warnings, pass: (ms: number) => (passedMs += ms) }
 }
 
 async function diskOfRunThatEndedAt(wallMs: number): Promise<FakeDisk> {
@@ -71,6 +72,16 @@ test("without a majority, the wait for the cluster's time ends ten seconds after
   expect(time.awaitsCheck).toBe(true)
   pass(1)
   expect(time.awaitsCheck).toBe(false)
+})
+
+test('a node warns once if the others have not agreed on the time after that wait', async () => {
+  const { keeper, warnings, pass } = await start(new FakeDisk(), T)
+  keeper.onNoClusterTime()
+  expect(warnings).toEqual([])
+  pass(10_000)
+  keeper.onNoClusterTime()
+  keeper.onNoClusterTime()
+  expect(warnings).toEqual([expect.stringContaining('until most brokers run and agree on the time')])
 })
 
 test('a clock that the majority has overruled stays doubted under a controller that compares no clocks', async () => {
