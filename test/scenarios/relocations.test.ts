@@ -145,6 +145,7 @@ test('a throttled move shows its future replica, and leaves nothing when it is c
   expect(await placeOf(admin, 'slow')).toEqual({ current: FIRST, future: SECOND })
   expect(await millrace('disk list')).toMatch(/\nslow +0 +second +\S+ +copying/)
   expect(await millrace('disk cancel')).toBe('0 1 moves are cancelled\n')
+  expect(await millrace('disk list')).not.toContain('slow')
   expect(await whenMovesEnd(admin)).toMatchObject({ failures: [] })
   expect([await entriesOf('slow'), await readAll(client, 'slow', 0)]).toEqual([[join(FIRST, 'slow-0')], values])
 

@@ -12,7 +12,7 @@ import { changing, type RemoteOptions, type Result, remote, runRemote, usingClus
 import { shownText, table } from '../table.ts'
 import { InputError, type Terminal } from '../terminal.ts'
 import { emptyDirectory } from './empty.ts'
-import { type Broker, directoryAt, moveAll, reportOf } from './moves.ts'
+import { type Broker, directoryAt, moveAll, reportOf, whenEnded } from './moves.ts'
 
 interface DiskOptions extends RemoteOptions {
   readonly broker?: number
@@ -49,7 +49,7 @@ export function addDiskCommands(parent: Command, terminal: Terminal): void {
     )
   ofBroker(remote(disk.command('cancel')))
     .description("Cancel all moves between a broker's log directories.")
-    .action((options: DiskOptions) => run(options, cancel))
+    .action((options: DiskOptions) => run(options, (broker) => cancel(broker, terminal)))
 }
 
 function ofBroker(command: Command): Command {
@@ -102,7 +102,8 @@ async function list(broker: Broker): Promise<Result> {
   }
 }
 
-async function cancel(broker: Broker): Promise<Result> {
+/** A move that is in its switch ends only after it, and may have to be undone. So the command waits. */
+async function cancel(broker: Broker, terminal: Terminal): Promise<Result> {
   await reportOf(broker)
   const directories = await logDirsOf(broker.client)
   const moving = new Set(directories.flatMap(({ futures }) => futures.map(nameOf)))
@@ -110,10 +111,12 @@ async function cancel(broker: Broker): Promise<Result> {
     replicas.filter((each) => moving.has(nameOf(each))).map(({ topic, partition }) => ({ topic, partition, to: path })),
   )
   const codes = await alterLogDirs(broker.client, stays)
-  const cancelled = stays.filter((_, i) => codes[i] === 0).map(({ topic, partition }) => ({ topic, partition }))
+  const accepted = stays.filter((_, i) => codes[i] === 0).map((each) => ({ ...each, bytes: 0 }))
+  const failed = await whenEnded(broker, accepted, terminal)
+  const cancelled = accepted.map(({ topic, partition }) => ({ topic, partition }))
   return {
     json: { broker: broker.id, cancelled },
     text: `${cancelled.length} moves are cancelled`,
-    errors: stays.flatMap((each, i) => errorLines(nameOf(each), codes[i]!, null)),
+    errors: [...stays.flatMap((each, i) => errorLines(nameOf(each), codes[i]!, null)), ...failed],
   }
 }

@@ -53,6 +53,11 @@ export async function moveAll(broker: Broker, moves: readonly SizedMove[], termi
   const codes = await alterLogDirs(broker.client, moves)
   const refused = moves.flatMap((move, i) => errorLines(nameOf(move), codes[i]!, REFUSALS[codes[i]!] ?? null))
   const begun = moves.filter((_, i) => codes[i] === ErrorCode.None)
+  return [...refused, ...(await whenEnded(broker, begun, terminal))]
+}
+
+/** Resolves to a line for each of these moves that has ended without its replica in the directory. */
+export function whenEnded(broker: Broker, begun: readonly SizedMove[], terminal: Terminal): Promise<string[]> {
   const total = begun.reduce((sum, { bytes }) => sum + bytes, 0)
   let amount: Amount | null = null
   const wait = async () => {
@@ -80,7 +85,7 @@ export async function moveAll(broker: Broker, moves: readonly SizedMove[], termi
       await pause(pollMs)
     }
   }
-  return [...refused, ...(await showingProgress(terminal, () => amount, wait))]
+  return showingProgress(terminal, () => amount, wait)
 }
 
 /** A replica without a place was deleted or reassigned, unless a directory has failed. */
