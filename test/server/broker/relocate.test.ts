@@ -5,7 +5,7 @@ import { uuid } from '../../cluster/metadata/records.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 
 /** A record is appended each millisecond, and committed `commitMs` later, but none before `stalledUntilMs`. */
-async function relocated({ commitMs = 0, stalledUntilMs = 0 }) {
+async function relocated({ commitMs = 0, stalledUntilMs = 0, isFull = false, onWaiting = (_: string | null) => {} }) {
   let nowMs = 0
   const pausesMs: number[] = []
   const nothing = async () => null
@@ -14,7 +14,7 @@ async function relocated({ commitMs = 0, stalledUntilMs = 0 }) {
     beginCopy: nothing,
     copySome: async () => ({ lagBytes: 0, isCaughtUp: true }),
     commitProgress: async () => ({ endOffset: nowMs, committedOffset: nowMs < stalledUntilMs ? -1 : nowMs - commitMs }),
-    prepareSwitch: nothing,
+    prepareSwitch: isFull ? () => new Promise(() => {}) : nothing,
     beginSwitch: async () => true,
     freezeLog: async () => ({}),
     adoptCopy: nothing,
@@ -39,15 +39,16 @@ async function relocated({ commitMs = 0, stalledUntilMs = 0 }) {
     withoutMetadata: (task: () => Promise<unknown>) => task(),
   }
   await options.disk.makeDirectory('b')
+  if (isFull) options.disk.bytesFree = 0
   const reason = await relocate(options as unknown as RelocateOptions, {
     topic: 't',
     topicId: uuid(1),
     partition: 0,
     to: 1,
     bytesPerSecond: () => Number.POSITIVE_INFINITY,
-    isCancelled: () => false,
+    isCancelled: () => isFull && nowMs > 60_000,
     onProgress: nothing,
-    onWaiting: nothing,
+    onWaiting,
   })
   return { reason, pausesMs }
 }
@@ -66,3 +67,16 @@ test('a move whose records are never committed ends, and says why', async () => 
     pausesMs: [],
   })
 })
+
+test.each([
+  ['committed', Number.POSITIVE_INFINITY],
+  ['drained', 0],
+])(
+  'a move whose records cannot be %s on a full disk names the disk, and can be cancelled',
+  async (_, stalledUntilMs) => {
+    const reasons = new Set<string | null>()
+    const result = await relocated({ stalledUntilMs, isFull: true, onWaiting: (reason) => void reasons.add(reason) })
+    expect(result).toEqual({ reason: 'it was cancelled', pausesMs: [] })
+    expect([...reasons]).toEqual(['a is full, and its newest records need room there'])
+  },
+)

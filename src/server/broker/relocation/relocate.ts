@@ -32,6 +32,8 @@ const WAIT_MS_MAX = 600_000
 const HOLD_MS_MAX = 10_000
 const POLL_MS = 10
 const SLEEP_MS_MAX = 100
+/** With less room than this, a wait is blamed on the disk. */
+const FULL_BYTES = 1 << 20
 
 export interface RelocateOptions {
   readonly clock: Clock
@@ -61,6 +63,7 @@ export interface Order extends NamedPartition {
 
 const CANCELLED: Obstacle = { reason: 'it was cancelled', isFinal: true }
 const UNCOMMITTED: Obstacle = { reason: 'its newest records have to reach all in-sync replicas', isFinal: false }
+const UNDRAINED: Obstacle = { reason: 'its newest records have to be written to its segments', isFinal: false }
 
 /** Resolves to null when the partition is in that directory and the metadata says so, or else to why it has stayed. */
 export async function relocate(options: RelocateOptions, order: Order): Promise<string | null> {
@@ -129,7 +132,7 @@ class Relocation {
     // A record that has just missed a fetch needs two round trips, and the timed one may have needed only one.
     const holdMs = Math.min(HOLD_MS_MAX, BRIEF_WAIT_MS + 2 * commitMs)
     return (
-      (await this.#source.prepareSwitch()) ??
+      (await this.#prepareSwitch()) ??
       (await this.#catchUp()) ??
       (await this.#options.withoutMetadata(() => this.#switch(holdMs)))
     )
@@ -143,16 +146,45 @@ class Relocation {
     const { clock } = this.#options
     const startedMs = clock.nowMs()
     let endOffset = Number.POSITIVE_INFINITY
+    let isAnnounced = false
     for (let polledMs = 0; polledMs < HOLD_MS_MAX; polledMs += POLL_MS) {
       const progress = this.#order.isCancelled() ? CANCELLED : await this.#source.commitProgress()
       if (isObstacle(progress)) return progress
       endOffset = Math.min(endOffset, progress.endOffset)
       if (progress.committedOffset >= endOffset) return clock.nowMs() - startedMs
-      if (polledMs >= BRIEF_WAIT_MS) this.#order.onWaiting(UNCOMMITTED.reason)
+      if (polledMs >= BRIEF_WAIT_MS && !isAnnounced) {
+        isAnnounced = true
+        this.#order.onWaiting((await this.#blamingDisk(UNCOMMITTED)).reason)
+      }
       await clock.sleep(POLL_MS)
       this.#waitedMs += POLL_MS
     }
-    return UNCOMMITTED
+    return this.#blamingDisk(UNCOMMITTED)
+  }
+
+  /** On a disk without any room this step waits. It only drains the log, so a cancellation may leave it behind. */
+  async #prepareSwitch(): Promise<Obstacle | null> {
+    const { clock } = this.#options
+    const prepared = this.#source.prepareSwitch()
+    while (!this.#order.isCancelled()) {
+      const outcome = await Promise.race([prepared, clock.sleep(BRIEF_WAIT_MS).then(() => UNDRAINED)])
+      if (outcome !== UNDRAINED) return outcome
+      this.#order.onWaiting((await this.#blamingDisk(UNDRAINED)).reason)
+    }
+    return CANCELLED
+  }
+
+  /** Resolves to that obstacle, unless the old directory's disk is full. */
+  async #blamingDisk(obstacle: Obstacle): Promise<Obstacle> {
+    const { disk, roots } = this.#options
+    const { path } = roots[this.#from]!
+    try {
+      const isFull = (await disk.freeBytes(path)) < FULL_BYTES
+      return isFull ? { reason: `${path} is full, and its newest records need room there`, isFinal: false } : obstacle
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      return obstacle
+    }
   }
 
   async #catchUp(): Promise<Obstacle | null> {
