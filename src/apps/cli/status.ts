@@ -58,7 +58,8 @@ function textOf(status: Status): string {
 
 function quorumLine(quorum: Quorum | null): string {
   if (quorum === null) return 'controllers: no active controller is known'
-  const voters = quorum.voters.map(({ node }) => node).join(', ')
+  const ids = quorum.voters.map(({ node }) => node)
+  const voters = ids.sort((a, b) => a - b).join(', ')
   return `controllers: node ${quorum.leader} is active in epoch ${quorum.epoch}; voters are ${voters}`
 }
 
