@@ -13,6 +13,9 @@ import { SKIPPED_TIME_BYTES, SkippedTime } from './skipped-time.ts'
 /** Two nodes' clocks agree if they differ by no more than this. A heartbeat takes a few seconds at most. */
 export const CLOCKS_APART_MS_MAX = 60_000
 
+/** Slewing moves a clock far less between two looks at it. */
+const STEP_MS_MAX = 1000
+
 /** Each is a time less the monotonic one, which all threads share. It is NaN while unknown, which passes each check. */
 const MAJORITY = 0
 const TRUSTED = 1
@@ -20,7 +23,10 @@ const TRUSTED = 1
 const TOLERANCE = 2
 /** This one is a monotonic time: see `awaitsCheck`. */
 const AWAITED_UNTIL = 3
-const DISTANCES = 4
+/** The stamps were last seen at this distance, and have had no jump since that monotonic time. */
+const STAMPS = 4
+const STEADY_SINCE = 5
+const DISTANCES = 6
 const DISTANCES_BYTES = DISTANCES * Float64Array.BYTES_PER_ELEMENT
 
 export function createTimeMemory(): SharedArrayBuffer {
@@ -78,6 +84,21 @@ export class NodeTime {
     this.#distances[TOLERANCE] = toleranceMs
   }
 
+  /** Notes whether the stamps have jumped since the last call. Such a jump counts as this old. */
+  watchStamps(ageMs: number): void {
+    const nowMs = this.ownClock.nowMs()
+    const distanceMs = this.stampMs(nowMs) - nowMs
+    if (!this.#isSteadyAt(distanceMs)) this.#distances[STEADY_SINCE] = nowMs - ageMs
+    this.#distances[STAMPS] = distanceMs
+  }
+
+  /** Returns the stamp from which on the stamps have kept pace with the time that passes. */
+  steadyFromMs(): number {
+    const nowMs = this.ownClock.nowMs()
+    const distanceMs = this.stampMs(nowMs) - nowMs
+    return distanceMs + (this.#isSteadyAt(distanceMs) ? this.#distances[STEADY_SINCE]! : nowMs)
+  }
+
   /** Returns the result of the first check. */
   agreedMs(nowMs = this.ownClock.nowMs(), wallMs = this.ownClock.wallMs()): number {
     const majorityMs = nowMs + this.#distances[MAJORITY]!
@@ -99,6 +120,10 @@ export class NodeTime {
   doubtMs(): number {
     const nowMs = this.ownClock.nowMs()
     return Math.abs(this.#jumpMs(nowMs, this.agreedMs(nowMs)))
+  }
+
+  #isSteadyAt(distanceMs: number): boolean {
+    return Math.abs(distanceMs - this.#distances[STAMPS]!) <= STEP_MS_MAX
   }
 
   #jumpMs(nowMs: number, agreedMs: number): number {

@@ -2,7 +2,6 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { DAY_MS, HOUR_MS } from '../../../src/base/lib/units.ts'
-import { leadOf } from '../../../src/features/table/admin/expiry.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { connect } from '../../apps/node-api/package.ts'
 import { startBroker } from '../../kit/broker-process.ts'
@@ -12,10 +11,7 @@ import { until } from '../../kit/until.ts'
 
 const CONFLICT = { code: 'ERR_KEY_CONFLICT' }
 
-test.each([
-  ['ahead', 30 * DAY_MS],
-  ['back', -2 * HOUR_MS],
-])('after a jump %s, an older row keeps its life, and a new lease has its own length', async (_, jumpMs) => {
+async function nodeWithClock() {
   const directory = temporaryDirectory('clock-jumps')
   const clock = new SettableClock(join(directory, 'clock'))
   const settings = { 'log.retention.check.interval.ms': 100 }
@@ -27,6 +23,14 @@ test.each([
     await broker.kill()
     await removeDirectory(directory)
   })
+  return { broker, bootstrap, clock, log }
+}
+
+test.each([
+  ['ahead', 30 * DAY_MS],
+  ['back', -2 * HOUR_MS],
+])('after a jump %s, an older row keeps its life, and a new lease has its own length', async (_, jumpMs) => {
+  const { broker, bootstrap, clock, log } = await nodeWithClock()
   const holder = await log.table('locks', { partitions: 1 })
   const older = await holder.put('older', 'holder', { lastOffset: null, ttlMs: HOUR_MS })
 
@@ -50,9 +54,18 @@ test.each([
   expect(await millrace('get locks older', bootstrap)).toContain('holder')
 })
 
-test('a second jump does not shorten the rows of the first', () => {
-  const leaderMs = 1_700_000_000_000
-  const stampedMs = leaderMs + 2 * HOUR_MS
-  expect(leadOf(stampedMs, leaderMs, 2 * HOUR_MS)).toBe(2 * HOUR_MS)
-  expect(leadOf(stampedMs, leaderMs, 30 * DAY_MS)).toBe(0)
+test('a second jump does not end a lease that was taken after the first', async () => {
+  const { broker, clock, log } = await nodeWithClock()
+  clock.set(2 * HOUR_MS)
+  await until(() => broker.log.includes('the clock has jumped'))
+  const holder = await log.table('locks', { partitions: 1 })
+  await holder.put('lock', 'holder', { lastOffset: null, ttlMs: HOUR_MS })
+
+  clock.set(4 * HOUR_MS)
+  await until(async () => {
+    await holder.put('probe', '', { ttlMs: HOUR_MS })
+    return holder.get('probe')!.expiresAt! > Date.now() + 4 * HOUR_MS
+  })
+  for (const table of [holder, await log.table('locks')])
+    await expect(table.put('lock', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
 })

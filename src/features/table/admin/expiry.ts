@@ -1,8 +1,9 @@
 // Reads when a record's row expires. Pure.
-import { CLOCKS_APART_MS_MAX } from '../../../base/lib/node-time.ts'
-import { DAY_MS } from '../../../base/lib/units.ts'
 import type { LogRecord } from '../../../client/log/records.ts'
 import { TTL_HEADER } from '../model/condition.ts'
+import type { LeaderFacts } from '../model/leader-facts.ts'
+
+export type Doubt = Pick<LeaderFacts, 'doubtMs' | 'steadyFromMs'>
 
 /** Returns Infinity unless the record has a timestamp, and its last such header has decimal digits. */
 export function expiryOf({ headers, timestamp }: LogRecord): number {
@@ -12,13 +13,10 @@ export function expiryOf({ headers, timestamp }: LogRecord): number {
 }
 
 /**
- * A leader that doubts a jump of its clock has two times: it expires by `leaderMs`, and its timestamps are `doubtMs`
- * later. A row goes by the one that has stamped it, or a lease would last for the length of the jump. Returns by how
- * much that time is ahead of `leaderMs`.
- *
- * A doubt lasts a day at most. So an older timestamp is from before this jump, which must not shorten its row's life.
+ * A leader that doubts a jump of its clock stamps by a later time than it expires by. A row that was stamped since the
+ * last jump goes by the later time, or a lease would last for the length of the jump. No jump may shorten an older
+ * row's life. Returns by how much the row's time is ahead of the one of expiry.
  */
-export function leadOf(timestamp: number, leaderMs: number, doubtMs: number): number {
-  const isByLater = timestamp > leaderMs + CLOCKS_APART_MS_MAX && timestamp > leaderMs + doubtMs - DAY_MS
-  return isByLater ? doubtMs : 0
+export function leadOf({ timestamp }: LogRecord, { doubtMs, steadyFromMs }: Doubt): number {
+  return timestamp >= steadyFromMs ? doubtMs : 0
 }

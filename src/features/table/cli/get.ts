@@ -98,9 +98,8 @@ async function get(topic: string, key: Buffer, options: GetOptions, terminal: Te
     if (newest.record.value === null)
       throw new InputError(`the key was deleted at offset ${newest.record.offset} of ${topic}-${newest.partition}`)
     const expiryMs = expiryOf(newest.record)
-    const { clock, doubtMs } = ends.get(newest.partition)!
-    const leaderMs = clock.nowMs()
-    if (expiryMs <= leaderMs + leadOf(newest.record.timestamp, leaderMs, doubtMs))
+    const end = ends.get(newest.partition)!
+    if (expiryMs <= end.clock.nowMs() + leadOf(newest.record, end))
       throw new InputError(`the key has expired at ${new Date(expiryMs).toJSON()}`)
     await print(newest)
   } finally {

@@ -4,9 +4,10 @@
 //   byte 8    float64    start
 //   byte 16   float64    lossMs
 //   byte 24   float64    doubtMs
+//   byte 32   float64    steadyFromMs
 import { viewOf } from '../../../base/lib/view-of.ts'
 
-const BYTES = 32
+const BYTES = 40
 
 export interface LeaderFacts {
   /** The wall time by which the leader expires things. */
@@ -17,11 +18,14 @@ export interface LeaderFacts {
   readonly lossMs: number
   /** While the leader doubts a jump of its clock, its timestamps are this far ahead of `leaderMs`. Otherwise it is 0. */
   readonly doubtMs: number
+  /** The leader's timestamps have had no jump from this one on. */
+  readonly steadyFromMs: number
 }
 
-export function factsBytes({ leaderMs, start, lossMs, doubtMs }: LeaderFacts): Uint8Array {
+export function factsBytes({ leaderMs, start, lossMs, doubtMs, steadyFromMs }: LeaderFacts): Uint8Array {
   const bytes = new Uint8Array(BYTES)
-  for (const [index, value] of [leaderMs, start, lossMs, doubtMs].entries()) viewOf(bytes).setFloat64(8 * index, value)
+  for (const [index, value] of [leaderMs, start, lossMs, doubtMs, steadyFromMs].entries())
+    viewOf(bytes).setFloat64(8 * index, value)
   return bytes
 }
 
@@ -34,6 +38,7 @@ export function factsIn(bytes: Uint8Array | undefined): LeaderFacts | null {
     start: view.getFloat64(8),
     lossMs: view.getFloat64(16),
     doubtMs: view.getFloat64(24),
+    steadyFromMs: view.getFloat64(32),
   }
   return Object.values(facts).every((value) => value >= 0 && value <= Number.MAX_SAFE_INTEGER) ? facts : null
 }

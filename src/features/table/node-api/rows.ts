@@ -9,7 +9,7 @@
 import { isPromise } from 'node:util/types'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import { copyOf } from '../admin/committed-records.ts'
-import { expiryOf, leadOf } from '../admin/expiry.ts'
+import { type Doubt, expiryOf, leadOf } from '../admin/expiry.ts'
 import type { KeyedRecord } from '../admin/feed.ts'
 import { TableError } from './errors.ts'
 import { bytesOfName, shownKey } from './keys.ts'
@@ -56,8 +56,8 @@ export interface RowsOptions {
   readonly reduce: TableOptions<unknown, unknown>['reduce']
   /** Returns the time of the partition's leader. */
   nowMsOf(partition: number): number
-  /** Returns how far that leader's timestamps are ahead of this time. The result never changes. */
-  doubtMsOf(partition: number): number
+  /** The result for a partition never changes. */
+  doubtOf(partition: number): Doubt
   onReduceFailure(error: TableError): void
 }
 
@@ -136,9 +136,8 @@ export class Rows {
     const expiresAt = expiryOf(record)
     if (row === undefined || !Number.isFinite(expiresAt)) return
 
-    const leaderMs = this.#options.nowMsOf(partition)
-    const deadlineMs = expiresAt - leadOf(record.timestamp, leaderMs, this.#options.doubtMsOf(partition))
-    const isAnnounced = deadlineMs <= leaderMs
+    const deadlineMs = expiresAt - leadOf(record, this.#options.doubtOf(partition))
+    const isAnnounced = deadlineMs <= this.#options.nowMsOf(partition)
     row.expiry = { key, partition, offset: row.offset, expiresAt, deadlineMs, heapIndex: -1, isAnnounced }
     this.bytes += EXPIRY_BYTES
     if (!this.#expiring.has(partition)) this.#expiring.set(partition, new Deadlines())

@@ -118,7 +118,7 @@ export class TableReader {
       values,
       reduce,
       nowMsOf: (partition) => this.partitions[partition]!.clock.nowMs(),
-      doubtMsOf: (partition) => ends.get(partition)!.doubtMs,
+      doubtOf: (partition) => ends.get(partition)!,
       onReduceFailure: ({ message }) =>
         this.#reduceFailureCount++ < REDUCE_NOTICES_MAX && leaders.router.notify(message),
     })
@@ -162,7 +162,7 @@ export class TableReader {
     const state = this.partitions[partition]!
     // The rows are shown until the next reader has loaded, so they keep the clock that fits their deadlines.
     if (Math.abs(doubtMs - state.first.doubtMs) > DOUBT_DRIFT_MS_MAX) {
-      this.#options.onOutdated(`the leader of partition ${partition} has begun or ceased to doubt a jump of its clock`)
+      this.#options.onOutdated(`the clock of partition ${partition}'s leader has jumped, or is trusted again`)
       return
     }
     state.clock = state.clock.combinedWith(clock)

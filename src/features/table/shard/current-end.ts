@@ -36,12 +36,20 @@ export function currentEnds({ core, reading, options }: FeatureHost): RequestPol
       const lossMs = ACCEPTED_LOSS.get(image, { topicId: route.topic.image.topicId, partition: route.partition }) ?? 0
       // Before the check the two times differ by the node's downtime, which is no jump.
       const doubtMs = time.isChecked ? time.doubtMs() : 0
+      // This is read second, so that a jump between the two only makes rows last longer.
+      const steadyFromMs = Math.max(0, time.steadyFromMs())
       return {
         errorCode: error || start.error,
         offset,
         leaderEpoch,
         timestamp: image.topics.partitionCountOf(route.topic.image),
-        facts: factsBytes({ leaderMs: time.expiryMs(), start: Math.min(start.offset, offset), lossMs, doubtMs }),
+        facts: factsBytes({
+          leaderMs: time.expiryMs(),
+          start: Math.min(start.offset, offset),
+          lossMs,
+          doubtMs,
+          steadyFromMs,
+        }),
       }
     },
   }

@@ -123,6 +123,7 @@ export class TimeKeeper {
     const wasDoubted = guard.jumpMs !== 0
     guard.read(nowMs, agreedMs)
     time.setTrusted(guard.distanceMs, this.#jumpMsMax)
+    time.watchStamps(LOOK_MS_MAX)
 
     const offsetMs = wallMs - agreedMs
     if (offsetMs !== 0 && !this.#wasWrong)

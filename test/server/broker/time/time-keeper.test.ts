@@ -15,13 +15,14 @@ const SETTINGS = {
 
 async function start(disk: FakeDisk, wallMs: number) {
   let passedMs = 0
-  const clock = { nowMs: () => 17 + passedMs, wallMs: () => wallMs + passedMs, sleep: async () => {} }
+  let jumpedMs = 0
+  const clock = { nowMs: () => 17 + passedMs, wallMs: () => wallMs + jumpedMs + passedMs, sleep: async () => {} }
   const time = new NodeTime(clock, createTimeMemory())
   const warnings: unknown[] = []
   const log = { info() {}, warn: (line: unknown) => warnings.push(line), error() {} }
   const keeper = await TimeKeeper.open(disk, '', time, SETTINGS as never, log as never)
   onTestFinished(() => keeper.close())
-  return { time, keeper, warnings, pass: (ms: number) => (passedMs += ms) }
+  return { time, keeper, warnings, pass: (ms: number) => (passedMs += ms), jump: (ms: number) => (jumpedMs += ms) }
 }
 
 async function diskOfRunThatEndedAt(wallMs: number): Promise<FakeDisk> {
@@ -72,6 +73,23 @@ test("without a majority, the wait for the cluster's time ends ten seconds after
   expect(time.awaitsCheck).toBe(true)
   pass(1)
   expect(time.awaitsCheck).toBe(false)
+})
+
+test('the stamps are steady from their last jump on, also before the keeper has seen it', async () => {
+  const { time, keeper, pass, jump } = await start(new FakeDisk(), T)
+  keeper.onClusterTime(null, null)
+  pass(2000)
+  jump(2 * HOUR_MS)
+  keeper.look()
+  pass(MINUTE_MS)
+  keeper.look()
+  expect(time.steadyFromMs()).toBe(T + 2 * HOUR_MS)
+
+  pass(1000)
+  jump(5000)
+  expect(time.steadyFromMs()).toBe(time.stampMs())
+  keeper.look()
+  expect(time.steadyFromMs()).toBe(time.stampMs() - 2000)
 })
 
 test('a node warns once if the others have not agreed on the time after that wait', async () => {
