@@ -16,7 +16,7 @@ export interface LeaderFacts {
   readonly start: number
   /** The time at which an operator has last accepted a loss of the partition's records, or 0. */
   readonly lossMs: number
-  /** While the leader doubts a jump of its clock, its timestamps are this far ahead of `leaderMs`. Otherwise it is 0. */
+  /** While the leader doubts a jump of its clock, its timestamps are this far ahead of `leaderMs`. */
   readonly doubtMs: number
   /** The leader's timestamps have had no jump from this one on. */
   readonly steadyFromMs: number
