@@ -20,8 +20,8 @@ export const MANY_PARTITIONS = new ResultPage('scale-partitions')
 export const CORES = new ResultPage('cores')
 export const SPREAD = new ResultPage('spread')
 
-/** The pages of each of these two lists are of one build and one machine, which the manual names. */
-export const MAIN_RESULTS = [
+/** Only these pages of bench/results are committed. All are of one build and one machine, which the manual names. */
+export const CITED_RESULTS = [
   DEFAULTS,
   BOTH_FSYNC,
   BOTH_CACHE,
@@ -33,11 +33,14 @@ export const MAIN_RESULTS = [
   COMPACTION,
   TRANSACTIONS,
   TABLES,
+  CONSUMERS,
+  ENGINE,
+  KILL,
+  CORES,
+  SPREAD,
+  IDLE_CLUSTERS,
+  MANY_PARTITIONS,
 ]
-export const FURTHER_RESULTS = [CONSUMERS, ENGINE, KILL, CORES, SPREAD, IDLE_CLUSTERS, MANY_PARTITIONS]
-
-/** Only these pages of bench/results are committed. */
-export const CITED_RESULTS = [...MAIN_RESULTS, ...FURTHER_RESULTS]
 
 /** These are the titles of measures in the results. */
 export const THROUGHPUT = 'throughput, MB/s'

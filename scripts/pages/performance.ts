@@ -3,6 +3,7 @@ import {
   BARE,
   BOTH_CACHE,
   BOTH_FSYNC,
+  CITED_RESULTS,
   COMPACTION,
   CONSUMERS,
   CORES,
@@ -10,11 +11,9 @@ import {
   DEFAULTS,
   DEVICE_WRITES,
   ENGINE,
-  FURTHER_RESULTS,
   IDLE,
   IDLE_CLUSTERS,
   KILL,
-  MAIN_RESULTS,
   MANY_PARTITIONS,
   NODE_CLIENTS,
   REPLICATED,
@@ -98,7 +97,6 @@ const LOADS = {
 export function performanceTables(): Record<string, string> {
   return {
     machine: machineTable(),
-    'further machine': table(['Build', 'Machine'], [originOf(FURTHER_RESULTS)]),
     'both fsync': comparison(BOTH_FSYNC, ['java', 'wide']),
     'both cache': comparison(BOTH_CACHE, ['java', 'large']),
     defaults: comparison(DEFAULTS, ['java', 'wide', 'large', 'single']),
@@ -140,18 +138,13 @@ export function readmeTables(): Record<string, string> {
 
 function machineTable(): string {
   const kafka = /Apache Kafka [\d.]+/.exec(DEFAULTS.fact('Apache Kafka'))![0]
-  const [build, machine] = originOf(MAIN_RESULTS)
-  return table(['Build', 'Peer', 'Machine'], [[build, kafka, machine]])
-}
-
-function originOf(pages: readonly ResultPage[]): [build: string, machine: string] {
-  const factOf = (key: string) => commonFact(pages, key)
+  const factOf = (key: string) => commonFact(CITED_RESULTS, key)
   const commit = factOf('commit')
   if (!/^[\da-f]+$/.test(commit)) throw new Error(`the results are of ${commit}: commit, and measure again`)
-  return [
-    `\`${commit}\` on Node ${factOf('node')}`,
-    `${factOf('cpu')}, ${factOf('memoryGb')} GB of memory, ${factOf('kernel')}`,
-  ]
+
+  const build = `\`${commit}\` on Node ${factOf('node')}`
+  const machine = `${factOf('cpu')}, ${factOf('memoryGb')} GB of memory, ${factOf('kernel')}`
+  return table(['Build', 'Peer', 'Machine'], [[build, kafka, machine]])
 }
 
 function coresTable(): string {
