@@ -16,14 +16,14 @@ export const CLOCKS_APART_MS_MAX = 60_000
 /** Slewing moves a clock far less between two looks at it. */
 const STEP_MS_MAX = 1000
 
-/** Each is a time less the monotonic one, which all threads share. It is NaN while unknown, which passes each check. */
+/** These two are a time less the monotonic one, which all threads share. NaN is unknown, and passes each check. */
 const MAJORITY = 0
 const TRUSTED = 1
 /** A clock may leave the trusted time by this much. */
 const TOLERANCE = 2
 /** This one is a monotonic time: see `awaitsCheck`. */
 const AWAITED_UNTIL = 3
-/** The stamps were last seen at this distance, and have had no jump since that monotonic time. */
+/** The stamps were last seen at this distance, and have had no jump since that monotonic time. NaN is a jump now. */
 const STAMPS = 4
 const STEADY_SINCE = 5
 const DISTANCES = 6
