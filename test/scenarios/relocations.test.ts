@@ -3,6 +3,7 @@
 import { cp, mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { reportOf } from '../../src/apps/cli/disk/moves.ts'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { shareGroupHeartbeatApi } from '../../src/base/wire/generated/76-share-group-heartbeat.ts'
 import { logDirsOf } from '../../src/client/admin/disks.ts'
@@ -263,6 +264,21 @@ test('a directory that fails during the switch leaves the partition where it was
   await whenMovesEnd(admin)
   expect(await readAll(client, 'stays', 0)).toEqual([...values, 'more'])
   expect(await entriesOf('stays')).toEqual([join(THIRD, 'stays-0')])
+})
+
+test('a move that has passed its switch and is not undone does not count as cancelled', async () => {
+  const values = await filled('late', FIRST)
+  // The delay holds the move in its switch, and leaves the command several times what it needs to start.
+  faults.arm({ action: 'delay', calls: ['sync'], path: 'second/late-0/*', delayMicros: 6_000_000 })
+  await requestMove(admin, 'late', SECOND)
+  await until(() => faults.counted > 0)
+  const cancelled = millrace('disk cancel')
+  await until(async () => (await reportOf({ id: 1, client: admin })).count === 2)
+  await requestMove(admin, 'late', SECOND)
+  expect(await cancelled).toMatch(/^1 0 moves are cancelled\n.*late-0 has not moved back: /s)
+  faults.disarm()
+  expect([await placeOf(admin, 'late'), await readAll(client, 'late', 0)]).toEqual([{ current: SECOND }, values])
+  await deleteTopic(client, 'late')
 })
 
 test.each(['stop', 'kill'] as const)('a start after a %s resumes all moves but the cancelled ones', async (how) => {

@@ -112,11 +112,11 @@ async function cancel(broker: Broker, terminal: Terminal): Promise<Result> {
   )
   const codes = await alterLogDirs(broker.client, stays)
   const accepted = stays.filter((_, i) => codes[i] === 0).map((each) => ({ ...each, bytes: 0 }))
-  const failed = await whenEnded(broker, accepted, terminal)
-  const cancelled = accepted.map(({ topic, partition }) => ({ topic, partition }))
+  const failed = await whenEnded(broker, accepted, terminal, 'has not moved back')
+  const cancelled = accepted.filter((each) => !failed.has(each)).map(({ topic, partition }) => ({ topic, partition }))
   return {
     json: { broker: broker.id, cancelled },
     text: `${cancelled.length} moves are cancelled`,
-    errors: [...stays.flatMap((each, i) => errorLines(nameOf(each), codes[i]!, null)), ...failed],
+    errors: [...stays.flatMap((each, i) => errorLines(nameOf(each), codes[i]!, null)), ...failed.values()],
   }
 }

@@ -53,11 +53,20 @@ export async function moveAll(broker: Broker, moves: readonly SizedMove[], termi
   const codes = await alterLogDirs(broker.client, moves)
   const refused = moves.flatMap((move, i) => errorLines(nameOf(move), codes[i]!, REFUSALS[codes[i]!] ?? null))
   const begun = moves.filter((_, i) => codes[i] === ErrorCode.None)
-  return [...refused, ...(await whenEnded(broker, begun, terminal))]
+  const failed = await whenEnded(broker, begun, terminal, 'has not moved')
+  return [...refused, ...failed.values()]
 }
 
-/** Resolves to a line for each of these moves that has ended without its replica in the directory. */
-export function whenEnded(broker: Broker, begun: readonly SizedMove[], terminal: Terminal): Promise<string[]> {
+/**
+ * Resolves to a line for each of these moves that has ended without its replica in the directory. `verdict` is that
+ * line's wording.
+ */
+export function whenEnded(
+  broker: Broker,
+  begun: readonly SizedMove[],
+  terminal: Terminal,
+  verdict: string,
+): Promise<Map<SizedMove, string>> {
   const total = begun.reduce((sum, { bytes }) => sum + bytes, 0)
   let amount: Amount | null = null
   const wait = async () => {
@@ -74,9 +83,9 @@ export function whenEnded(broker: Broker, begun: readonly SizedMove[], terminal:
         const lineOf = (move: SizedMove) => {
           const reason = reasons.get(nameOf(move))
           if (reason === undefined && !isKnown(move)) return `${nameOf(move)} ${OFFLINE}`
-          return `${nameOf(move)} has not moved: ${reason ?? UNEXPLAINED}`
+          return `${nameOf(move)} ${verdict}: ${reason ?? UNEXPLAINED}`
         }
-        return begun.filter((move) => !isIn(move)).map(lineOf)
+        return new Map(begun.filter((move) => !isIn(move)).map((move) => [move, lineOf(move)]))
       }
       const leftBytes = left.reduce((sum, { bytes }) => sum + bytes, 0)
       const done = total - leftBytes + (running?.copiedBytes ?? 0)
