@@ -26,7 +26,9 @@ const AWAITED_UNTIL = 3
 /** The stamps were last seen at this distance, and have had no jump since that monotonic time. NaN is a jump now. */
 const STAMPS = 4
 const STEADY_SINCE = 5
-const DISTANCES = 6
+/** During a doubted jump ahead, expiry is this far behind the trusted time: see `WallClockGuard.lagMs`. */
+const LAG = 6
+const DISTANCES = 7
 const DISTANCES_BYTES = DISTANCES * Float64Array.BYTES_PER_ELEMENT
 
 export function createTimeMemory(): SharedArrayBuffer {
@@ -79,7 +81,8 @@ export class NodeTime {
     this.#distances[MAJORITY] = distanceMs
   }
 
-  setTrusted(distanceMs: number, toleranceMs: number): void {
+  setTrusted(distanceMs: number, toleranceMs: number, lagMs = 0): void {
+    this.#distances[LAG] = lagMs
     this.#distances[TRUSTED] = distanceMs
     this.#distances[TOLERANCE] = toleranceMs
   }
@@ -113,13 +116,15 @@ export class NodeTime {
   expiryMs(): number {
     const nowMs = this.ownClock.nowMs()
     const agreedMs = this.agreedMs(nowMs)
-    return agreedMs - Math.max(0, this.#jumpMs(nowMs, agreedMs))
+    const jumpMs = this.#jumpMs(nowMs, agreedMs)
+    return jumpMs > 0 ? agreedMs - jumpMs - this.#distances[LAG]! : agreedMs
   }
 
   /** Returns by how much `stampMs` is ahead of `expiryMs`. */
   doubtMs(): number {
     const nowMs = this.ownClock.nowMs()
-    return Math.abs(this.#jumpMs(nowMs, this.agreedMs(nowMs)))
+    const jumpMs = this.#jumpMs(nowMs, this.agreedMs(nowMs))
+    return jumpMs > 0 ? jumpMs + this.#distances[LAG]! : Math.abs(jumpMs)
   }
 
   #isSteadyAt(distanceMs: number): boolean {

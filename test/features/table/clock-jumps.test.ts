@@ -1,7 +1,7 @@
 // Rows that expire, on a single node that doubts a jump of its clock.
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { DAY_MS, HOUR_MS } from '../../../src/base/lib/units.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../src/base/lib/units.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { connect } from '../../apps/node-api/package.ts'
 import { startBroker } from '../../kit/broker-process.ts'
@@ -24,6 +24,15 @@ async function nodeWithClock() {
     await removeDirectory(directory)
   })
   return { broker, bootstrap, clock, log }
+}
+
+/** Resolves to the timestamp that the node gives a record now. */
+async function stampOf(log: Awaited<ReturnType<typeof connect>>) {
+  const probes = await log.table('probes', { partitions: 1 })
+  await probes.put('probe', '', { ttlMs: DAY_MS })
+  const { expiresAt } = probes.get('probe')!
+  await probes.close()
+  return expiresAt! - DAY_MS
 }
 
 test.each([
@@ -66,6 +75,22 @@ test('a second jump does not end a lease that was taken after the first', async 
     await holder.put('probe', '', { ttlMs: HOUR_MS })
     return holder.get('probe')!.expiresAt! > Date.now() + 4 * HOUR_MS
   })
+  for (const table of [holder, await log.table('locks')])
+    await expect(table.put('lock', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
+})
+
+test('a doubted jump ahead does not take back an earlier, trusted jump back', async () => {
+  const { broker, clock, log } = await nodeWithClock()
+  const holder = await log.table('locks', { partitions: 1 })
+  clock.set(-30 * MINUTE_MS)
+  await until(async () => (await stampOf(log)) < Date.now() - 20 * MINUTE_MS)
+  await holder.put('lock', 'holder', { lastOffset: null, ttlMs: 20 * MINUTE_MS })
+  // The node must have seen the first jump. It looks at its clock ten times a second.
+  const takenMs = await stampOf(log)
+  await until(async () => (await stampOf(log)) > takenMs + 1000)
+
+  clock.set(2 * HOUR_MS)
+  await until(() => broker.log.includes('the clock has jumped'))
   for (const table of [holder, await log.table('locks')])
     await expect(table.put('lock', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
 })

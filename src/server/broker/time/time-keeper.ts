@@ -122,7 +122,7 @@ export class TimeKeeper {
     const agreedMs = time.agreedMs(nowMs, wallMs)
     const wasDoubted = guard.jumpMs !== 0
     guard.read(nowMs, agreedMs)
-    time.setTrusted(guard.distanceMs, this.#jumpMsMax)
+    time.setTrusted(guard.distanceMs, this.#jumpMsMax, guard.lagMs)
     time.watchStamps(LOOK_MS_MAX)
 
     const offsetMs = wallMs - agreedMs

@@ -29,6 +29,11 @@ export interface Trust {
 export class WallClockGuard {
   /** The trusted difference between the wall clock and the monotonic one; NaN while nothing is known. */
   distanceMs: number
+  /**
+   * How far the clock was behind the trusted time when it was last plausible. Records have been stamped by that clock,
+   * so a doubted jump ahead must not take them to the trusted time either.
+   */
+  lagMs = 0
   readonly #jumpMaxMs: number
   /** The last run's state, until the clock is trusted in this run; then null. */
   #lastRun: Trust | null
@@ -57,6 +62,7 @@ export class WallClockGuard {
     const followedMs = this.#lastRun === null ? (nowMs - this.#readAtMs) * DRIFT : Number.POSITIVE_INFINITY
     if (jumpMs < -this.#jumpMaxMs || jumpMs > aheadMaxMs) this.#doubt(distanceMs, nowMs)
     else this.#trust(this.distanceMs + Math.sign(jumpMs) * Math.min(Math.abs(jumpMs), followedMs))
+    if (this.jumpMs === 0) this.lagMs = Math.max(0, Math.round(this.distanceMs - distanceMs))
     this.#readAtMs = nowMs
   }
 
@@ -64,7 +70,8 @@ export class WallClockGuard {
   trustAt(nowMs: number): Trust | null {
     if (Number.isNaN(this.distanceMs)) return null
     const steadyMs = this.jumpMs === 0 ? (this.#lastRun?.steadyMs ?? null) : Math.floor(nowMs - this.#doubtedSinceMs)
-    return { trustedMs: Math.floor(nowMs + this.distanceMs), steadyMs }
+    const lagMs = this.jumpMs > 0 ? this.lagMs : 0
+    return { trustedMs: Math.floor(nowMs + this.distanceMs - lagMs), steadyMs }
   }
 
   #trust(distanceMs: number): void {

@@ -39,7 +39,7 @@ class Machine {
   /** How far retention's time is ahead of the true time. */
   lead(): number {
     this.#guard.read(this.nowMs, this.time.agreedMs())
-    this.time.setTrusted(this.#guard.distanceMs, this.#jumpMaxMs)
+    this.time.setTrusted(this.#guard.distanceMs, this.#jumpMaxMs, this.#guard.lagMs)
     return this.time.expiryMs() - this.trueMs
   }
 
@@ -103,6 +103,20 @@ describe('while it runs', () => {
     expect(machine.pass(1)).toBe(jump)
     expect(machine.isDoubted).toBe(false)
     expect(machine.pass(DAY)).toBe(jump)
+  })
+
+  test('a doubted jump ahead goes on from a clock that was set back a little, also after a restart', () => {
+    const machine = new Machine()
+    machine.lead()
+    machine.offMs = -30 * MINUTE
+    machine.lead()
+    machine.offMs = 2 * HOUR
+    expect([machine.leads(), machine.time.doubtMs()]).toEqual([[-30 * MINUTE, 2 * HOUR], 150 * MINUTE])
+    expect(machine.pass(HOUR)).toBe(-30 * MINUTE)
+    machine.restart()
+    expect(machine.lead()).toBe(-30 * MINUTE)
+    machine.offMs = 0
+    expect([machine.lead(), machine.isDoubted]).toEqual([0, false])
   })
 
   test('a clock that keeps jumping is never trusted', () => {
