@@ -94,3 +94,17 @@ test('a doubted jump ahead does not take back an earlier, trusted jump back', as
   for (const table of [holder, await log.table('locks')])
     await expect(table.put('lock', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
 })
+
+test('a jump from two hours behind to two hours ahead ends no lease', async () => {
+  const { broker, clock, log } = await nodeWithClock()
+  clock.set(-2 * HOUR_MS)
+  await until(() => broker.log.includes('the clock has jumped'))
+  const holder = await log.table('locks', { partitions: 1 })
+  const rival = await log.table('locks')
+  await holder.put('lock', 'holder', { lastOffset: null, ttlMs: HOUR_MS })
+
+  clock.set(2 * HOUR_MS)
+  await until(async () => (await stampOf(log)) > Date.now() + HOUR_MS)
+  await rival.refresh()
+  await expect(rival.put('lock', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
+})

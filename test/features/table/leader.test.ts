@@ -111,7 +111,7 @@ test("a verdict that rests on an expiry holds only within its times, by the lead
   const earlier = Date.now() - 3_600_000
   const later = Date.now() + 3_600_000
   const within = (notBeforeMs: number, beforeMs: number) =>
-    put(['a'], 0, { times: { notBeforeMs, beforeMs, doubtMs: 0 } })
+    put(['a'], 0, { times: { notBeforeMs, beforeMs, doubtMs: 0, steadyFromMs: 0 } })
   expect(await within(later, Number.POSITIVE_INFINITY)).toBe('conflict, ends at 0')
   expect(await within(0, earlier)).toBe('conflict, ends at 0')
   expect(await within(earlier, later)).toBe(0)
@@ -121,7 +121,7 @@ test('a verdict by a doubt that the leader no longer has takes no lease before i
   const { put } = await partition('doubted')
   const doubtMs = 7_200_000
   const expiresAt = Date.now() + 3_600_000
-  const times = { notBeforeMs: expiresAt - doubtMs, beforeMs: Number.POSITIVE_INFINITY, doubtMs }
+  const times = { notBeforeMs: expiresAt - doubtMs, beforeMs: Number.POSITIVE_INFINITY, doubtMs, steadyFromMs: 0 }
   expect(await put(['a'], 0, { times })).toBe('conflict, ends at 0')
 })
 
@@ -130,7 +130,7 @@ test("a leader without its cluster's time takes no verdict that rests on an expi
   const image = { topics: { byId: () => null, partitionCountOf: () => 1 } }
   const conditions = new Conditions({ time, image } as never, () => time.stampMs())
   const topicId = uuid(1)
-  const times = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY, doubtMs: 0 }
+  const times = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY, doubtMs: 0, steadyFromMs: 0 }
   const bytes = conditionBytes({
     topicId,
     partitionCount: 1,

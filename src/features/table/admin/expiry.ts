@@ -1,9 +1,7 @@
 // Reads when a record's row expires. Pure.
 import type { LogRecord } from '../../../client/log/records.ts'
 import { TTL_HEADER } from '../model/condition.ts'
-import type { LeaderFacts } from '../model/leader-facts.ts'
-
-export type Doubt = Pick<LeaderFacts, 'doubtMs' | 'steadyFromMs'>
+import type { Doubt } from '../model/leader-facts.ts'
 
 /** Returns Infinity unless the record has a timestamp, and its last such header has decimal digits. */
 export function expiryOf({ headers, timestamp }: LogRecord): number {

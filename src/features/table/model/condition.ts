@@ -7,10 +7,12 @@
 //   byte 20   16 bytes   topicId
 //   byte 36   the rest   checkedKeys
 //
-// The kind TIMED has `notBeforeMs`, `beforeMs` and `doubtMs` at byte 36, as float64, and `checkedKeys` behind them.
+// The kind TIMED has `notBeforeMs`, `beforeMs`, `doubtMs` and `steadyFromMs` at byte 36, as float64, and `checkedKeys`
+// behind them.
 import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
 import { viewOf } from '../../../base/lib/view-of.ts'
 import { type Uuid, uuidFromWords, uuidToWords } from '../../../base/model/uuid.ts'
+import type { Doubt } from './leader-facts.ts'
 
 /** A record's id is the value of this header. If there are several, it is the last one. */
 export const ID_HEADER = 'millrace-id'
@@ -22,7 +24,7 @@ const UNTIMED = 1
 const TIMED = 2
 const TOPIC_ID_AT = 20
 const TIMES_AT = 36
-const TIMES_BYTES = 24
+const TIMES_BYTES = 32
 
 export interface Condition {
   /** The table has placed the keys for this topic, with this many partitions. */
@@ -41,12 +43,13 @@ export interface Condition {
   readonly times?: Times
 }
 
-/** The table has judged the batch by rows that expire, so its verdicts hold only between these times of the leader. */
-export interface Times {
+/**
+ * The table has judged the batch by rows that expire, and by this doubt of the leader. So its verdicts hold only
+ * between these times of the leader.
+ */
+export interface Times extends Doubt {
   readonly notBeforeMs: number
   readonly beforeMs: number
-  /** The table takes the leader's timestamps to be this far ahead of those times. */
-  readonly doubtMs: number
 }
 
 export function bitsOf(flags: readonly boolean[]): Uint8Array {
@@ -70,6 +73,7 @@ export function conditionBytes(condition: Condition): Uint8Array {
     view.setFloat64(TIMES_AT, times.notBeforeMs)
     view.setFloat64(TIMES_AT + 8, times.beforeMs)
     view.setFloat64(TIMES_AT + 16, times.doubtMs)
+    view.setFloat64(TIMES_AT + 24, times.steadyFromMs)
   }
   bytes.set(checkedKeys, keysAt(kind))
   return bytes
@@ -95,6 +99,7 @@ export function conditionIn(bytes: Uint8Array, recordCount: number): Condition |
         notBeforeMs: view.getFloat64(TIMES_AT),
         beforeMs: view.getFloat64(TIMES_AT + 8),
         doubtMs: view.getFloat64(TIMES_AT + 16),
+        steadyFromMs: view.getFloat64(TIMES_AT + 24),
       },
     }),
   }

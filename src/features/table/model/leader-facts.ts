@@ -8,6 +8,8 @@
 import { viewOf } from '../../../base/lib/view-of.ts'
 
 const BYTES = 40
+/** A leader's doubt drifts with its clock. Puts that are this near to an expiry are refused, and go again. */
+export const DRIFT_MS_MAX = 1000
 
 export interface LeaderFacts {
   /** The wall time by which the leader expires things. */
@@ -20,6 +22,13 @@ export interface LeaderFacts {
   readonly doubtMs: number
   /** The leader's timestamps have had no jump from this one on. */
   readonly steadyFromMs: number
+}
+
+export type Doubt = Pick<LeaderFacts, 'doubtMs' | 'steadyFromMs'>
+
+/** Whether rows go by the leader's timestamps under this doubt, and those have jumped since. */
+export function haveStampsJumped(doubt: Doubt, steadyFromMs: number): boolean {
+  return doubt.doubtMs > 0 && Math.abs(steadyFromMs - doubt.steadyFromMs) > DRIFT_MS_MAX
 }
 
 export function factsBytes({ leaderMs, start, lossMs, doubtMs, steadyFromMs }: LeaderFacts): Uint8Array {

@@ -11,7 +11,7 @@ const BATCH_BYTES = 240 * KIB
 const BATCH_PUTS_MAX = 2048
 const ALWAYS: Span = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY }
 
-type Span = Omit<Times, 'doubtMs'>
+type Span = Pick<Times, 'notBeforeMs' | 'beforeMs'>
 
 /** The puts of one key that follow each other in a batch. */
 export interface Run {

@@ -11,6 +11,7 @@ import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { CommittedRecords } from '../admin/committed-records.ts'
 import { type FedBatch, Feed, type KeyedRecord } from '../admin/feed.ts'
 import type { LeaderClock, PartitionEnd } from '../admin/partition-ends.ts'
+import { DRIFT_MS_MAX, haveStampsJumped } from '../model/leader-facts.ts'
 import { TableError } from './errors.ts'
 import { bytesOfName, idOf, shownKey } from './keys.ts'
 import { hashedKey, type Layout } from './layout.ts'
@@ -80,8 +81,6 @@ export class PartitionState {
 const REDUCE_NOTICES_MAX = 10
 /** Puts slow down to the pace of the ids that a table reads. One writer that does not must not stop them for longer. */
 const ID_PAUSE_MS_MAX = 60_000
-/** A leader's doubt drifts with its clock. Puts that are this near to an expiry are refused, and go again. */
-const DOUBT_DRIFT_MS_MAX = 1000
 
 export class TableReader {
   readonly layout: Layout
@@ -158,10 +157,10 @@ export class TableReader {
   }
 
   /** The reader becomes outdated if the log no longer has what it has read, or if its rows' deadlines are wrong. */
-  learn(partition: number, { start, lossMs, doubtMs, clock }: PartitionEnd): void {
+  learn(partition: number, { start, lossMs, doubtMs, steadyFromMs, clock }: PartitionEnd): void {
     const state = this.partitions[partition]!
     // The rows are shown until the next reader has loaded, so they keep the clock that fits their deadlines.
-    if (Math.abs(doubtMs - state.first.doubtMs) > DOUBT_DRIFT_MS_MAX) {
+    if (Math.abs(doubtMs - state.first.doubtMs) > DRIFT_MS_MAX || haveStampsJumped(state.first, steadyFromMs)) {
       this.#options.onOutdated(`the clock of partition ${partition}'s leader has jumped, or is trusted again`)
       return
     }

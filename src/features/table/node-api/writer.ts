@@ -292,7 +292,7 @@ export class Writer {
       fromOffset,
       lastEpoch,
       checkedKeys,
-      ...(times !== null && { times: { ...times, doubtMs: first.doubtMs } }),
+      ...(times !== null && { times: { ...times, doubtMs: first.doubtMs, steadyFromMs: first.steadyFromMs } }),
     })
     for (const put of puts) put.isSent = true
     for (const { keyPuts } of runs)
