@@ -108,3 +108,18 @@ test('a jump from two hours behind to two hours ahead ends no lease', async () =
   await rival.refresh()
   await expect(rival.put('lock', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
 })
+
+test('after a trusted jump back, open tables show a new lease, and its holder can renew it', async () => {
+  const { clock, log } = await nodeWithClock()
+  const options = { partitions: 1, timeoutMs: 20_000 }
+  const holder = await log.table('locks', options)
+  const rival = await log.table('locks', options)
+  clock.set(-30 * MINUTE_MS)
+  await until(async () => (await stampOf(log)) < Date.now() - 20 * MINUTE_MS)
+
+  const { offset } = await holder.put('lock', 'holder', { lastOffset: null, ttlMs: 10 * MINUTE_MS })
+  expect(holder.get('lock')).toMatchObject({ offset })
+  await expect(rival.put('lock', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
+  expect(rival.get('lock')).toMatchObject({ offset })
+  await holder.put('lock', 'holder', { lastOffset: offset, ttlMs: 10 * MINUTE_MS })
+})

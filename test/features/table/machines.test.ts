@@ -139,10 +139,13 @@ test.each([
 
 test("a batch that begins a lease has times, so that the leader's clock is checked, and a plain put has none", () => {
   const timesOf = (wish: object) => {
-    const batch = new PutBatch(1 << 20)
+    const batch = new PutBatch(1 << 20, 50_000)
     batch.add({} as never, new Put({ key: 'k', id: null, value: 'v', lastOffset: undefined, ...wish }, 0))
     return batch.times
   }
-  expect(timesOf({ lastOffset: null, ttlMs: 1000 })).toEqual({ notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY })
+  expect(timesOf({ lastOffset: null, ttlMs: 1000 })).toEqual({
+    notBeforeMs: 48_000,
+    beforeMs: Number.POSITIVE_INFINITY,
+  })
   expect([timesOf({ ttlMs: 1000 }), timesOf({ lastOffset: null })]).toEqual([null, null])
 })

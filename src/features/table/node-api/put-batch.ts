@@ -3,12 +3,15 @@
 import { KIB } from '../../../base/lib/units.ts'
 import { BATCH_HEADER_BYTES } from '../../../base/wire/record-batch.ts'
 import type { Times } from '../model/condition.ts'
+import { DRIFT_MS_MAX } from '../model/leader-facts.ts'
 import type { KeyPuts } from './pending-puts.ts'
 import type { Put } from './put.ts'
 
 /** A leader reads a batch of this size even if its topic compresses it, and remembers the keys of several. */
 const BATCH_BYTES = 240 * KIB
 const BATCH_PUTS_MAX = 2048
+/** A leader must not refuse a lease for a drift that the table puts up with. */
+const LEASE_SLACK_MS = 2 * DRIFT_MS_MAX
 const ALWAYS: Span = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY }
 
 type Span = Pick<Times, 'notBeforeMs' | 'beforeMs'>
@@ -30,8 +33,11 @@ export class PutBatch {
   times: Span | null = null
   #count = 0
   #freeBytes: number
+  /** The table reckons that the leader has this time now. */
+  readonly #leaderMs: number
 
-  constructor(messageBytesMax: number) {
+  constructor(messageBytesMax: number, leaderMs: number) {
+    this.#leaderMs = leaderMs
     this.#freeBytes = Math.min(BATCH_BYTES, messageBytesMax) - BATCH_HEADER_BYTES
   }
 
@@ -43,8 +49,7 @@ export class PutBatch {
   add(keyPuts: KeyPuts, put: Put): boolean {
     if (this.#count === 0) this.isChecked = put.isChecked
     else if (this.isFull || put.bytes > this.#freeBytes || put.isChecked !== this.isChecked) return false
-    // Even these times are refused by a leader whose time is not checked.
-    if (put.wish.lastOffset !== undefined && put.wish.ttlMs !== undefined) this.times ??= ALWAYS
+    if (put.wish.lastOffset !== undefined && put.wish.ttlMs !== undefined) this.#beginLease()
     this.#count++
     this.#freeBytes -= put.bytes
     const last = this.runs.at(-1)
@@ -59,6 +64,15 @@ export class PutBatch {
     const { notBeforeMs, beforeMs } = this.times ?? ALWAYS
     if (lastOffset === null || isExpiry) this.times = { notBeforeMs: Math.max(notBeforeMs, deadlineMs), beforeMs }
     else this.times = { notBeforeMs, beforeMs: Math.min(beforeMs, deadlineMs) }
+  }
+
+  /**
+   * A leader refuses these times if its clock has gone back, since the table would take the lease for expired. So does
+   * a leader whose time is not checked.
+   */
+  #beginLease(): void {
+    const { notBeforeMs, beforeMs } = this.times ?? ALWAYS
+    this.times = { notBeforeMs: Math.max(notBeforeMs, this.#leaderMs - LEASE_SLACK_MS), beforeMs }
   }
 }
 

@@ -168,6 +168,12 @@ export class Rows {
     return keys
   }
 
+  /** Whether a row of this partition is announced as expired, although it lives at that time of its leader. */
+  hasExpiredEarly(partition: number, leaderMs: number): boolean {
+    for (const expiry of this.expired) if (expiry.partition === partition && expiry.deadlineMs > leaderMs) return true
+    return false
+  }
+
   /** Returns about how many bytes such a value would add to the key's stored row. */
   growthBy(key: string, before: StoredRow | undefined, valueBytes: number, expires: boolean): number {
     const bytes = ROW_OVERHEAD_BYTES + key.length + (this.#options.reduce === undefined ? valueBytes : 0)

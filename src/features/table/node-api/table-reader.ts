@@ -164,8 +164,12 @@ export class TableReader {
       this.#options.onOutdated(`the clock of partition ${partition}'s leader has jumped, or is trusted again`)
       return
     }
+    const reckonedMs = state.clock.nowMs()
     state.clock = state.clock.combinedWith(clock)
-    if (lossMs > state.first.lossMs) this.#options.onOutdated(`partition ${partition} has lost records`)
+    const latestMs = state.clock.nowMs() + DRIFT_MS_MAX
+    if (reckonedMs > latestMs && this.rows.hasExpiredEarly(partition, latestMs))
+      this.#options.onOutdated(`the clock of partition ${partition}'s leader has gone back`)
+    else if (lossMs > state.first.lossMs) this.#options.onOutdated(`partition ${partition} has lost records`)
     else if (start > state.first.start) this.#options.onOutdated(`partition ${partition} begins at offset ${start} now`)
   }
 

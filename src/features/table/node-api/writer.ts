@@ -106,7 +106,8 @@ export class Writer {
       }
 
       const { keys, refusalCount } = turns.take()
-      const batch = new PutBatch(loader.rules.last.messageBytesMax)
+      const leaderMs = reader.partitions[partition]?.clock.nowMs() ?? 0
+      const batch = new PutBatch(loader.rules.last.messageBytesMax, leaderMs)
       turns.giveBack({ keys: keys.filter((keyPuts) => !this.#offer(keyPuts, reader, partition, batch)), refusalCount })
       if (batch.runs.length === 0 || (await this.#send(batch, reader, partition))) continue
       turns.onRefused(
