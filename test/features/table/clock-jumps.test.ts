@@ -123,3 +123,15 @@ test('after a trusted jump back, open tables show a new lease, and its holder ca
   expect(rival.get('lock')).toMatchObject({ offset })
   await holder.put('lock', 'holder', { lastOffset: offset, ttlMs: 10 * MINUTE_MS })
 })
+
+test('the tombstone for a row that was hidden too early is given up, and holds up no put of its key', async () => {
+  const { clock, log } = await nodeWithClock()
+  const rival = await log.table('locks', { partitions: 1, timeoutMs: MINUTE_MS })
+  clock.set(-30 * MINUTE_MS)
+  await until(async () => (await stampOf(log)) < Date.now() - 20 * MINUTE_MS)
+
+  const holder = await log.table('locks')
+  await holder.put('lock', 'holder', { lastOffset: null, ttlMs: 10 * MINUTE_MS })
+  await until(() => rival.get('lock') !== undefined)
+  await expect(rival.put('lock', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
+}, 30_000)

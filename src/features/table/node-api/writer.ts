@@ -226,8 +226,11 @@ export class Writer {
   #verdictOn(put: Put, keyPuts: KeyPuts, row: StoredRow | undefined, reader: TableReader): Verdict {
     const { key, id, isExpiry } = put.wish
     const { position, committed } = reader.partitions[keyPuts.partitionIn(reader.layout)]!
+    const isLive = reader.rows.unlessExpired(row) !== undefined
+    // A tombstone of an expiry fits only an expired row. An earlier reader may have had a wrong time.
+    const judgedRow = (isExpiry ? !isLive : isLive) ? row : undefined
     return put.verdictBy({
-      rowOffset: (isExpiry ? row : reader.rows.unlessExpired(row))?.offset ?? null,
+      rowOffset: judgedRow?.offset ?? null,
       idOffset: id === null ? null : reader.ids.offsetOf(key, id),
       isHeld: Number.isFinite(committed.heldFrom(key)),
       position,
