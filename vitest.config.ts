@@ -69,7 +69,7 @@ export default defineConfig({
       setupFiles: ['test/simulation/planting/setup.ts'],
       bail: 1,
       maxWorkers: 1,
-      experimental: { fsModuleCache: true },
+      fsModuleCache: true,
     }),
     projects: (TIER === 'quick' ? QUICK : OTHERS).map((test) => ({ extends: true, test })),
   },

@@ -56,6 +56,6 @@ function measure({ name, command: [program, ...options] }: Measurement): boolean
 }
 
 function runProgram(path: string, options: readonly string[]): boolean {
-  const words = ['--import', './scripts/typescript.mjs', path, ...options]
+  const words = [path, ...options]
   return spawnSync(process.execPath, words, { cwd: ROOT, stdio: 'inherit' }).status === 0
 }

@@ -11,10 +11,8 @@ import { fileURLToPath } from 'node:url'
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 const NAME = 'millrace-client'
-/** The client finds this library's files at run time, so no import names it. */
-const LOADED_BY_PATH = ['@bokuweb/zstd-wasm']
 /** These are add-ons. The client has plain JavaScript in their place, and uses them if the project installs them. */
-const ACCELERATORS = ['@node-rs/crc32', 'lz4-napi', 'snappy']
+const ACCELERATORS = ['lz4-napi', 'snappy']
 /** This matches the module of an import, a re-export, a `require` or a `requireLibrary`, as the build writes them. */
 const SPECIFIER =
   /(?:^(?:import|export)\b[^;"'`]*?\bfrom |^import |\b(?:import|require|requireLibrary)\()["']([^"']+)["']/gm
@@ -36,7 +34,7 @@ const manifest = {
   typesVersions: { '*': { client: [entry.require.types] } },
   // With `./client`, a project that installs this under the name `millrace` keeps its imports.
   exports: { '.': entry, './client': entry, './package.json': './package.json' },
-  dependencies: versionsOf([...libraries, ...LOADED_BY_PATH]),
+  dependencies: versionsOf([...libraries]),
   peerDependencies: Object.fromEntries(ACCELERATORS.map((name) => [name, `^${versionOf(name)}`])),
   peerDependenciesMeta: Object.fromEntries(ACCELERATORS.map((name) => [name, { optional: true }])),
 }

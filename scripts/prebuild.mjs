@@ -13,7 +13,7 @@ import { nodeGypProgram } from './node-gyp.mjs'
 import { nodeHeaderPrefix } from './node-headers.mjs'
 
 const ZIG_VERSION = '0.17.1'
-/** Node 20 runs on no older glibc. */
+/** Node 26 runs on no older glibc. */
 const TARGETS = {
   'linux-x64-glibc': 'x86_64-linux-gnu.2.28',
   'linux-arm64-glibc': 'aarch64-linux-gnu.2.28',

@@ -22,7 +22,6 @@ for (const name of existsSync('prebuilds') ? readdirSync('prebuilds') : []) {
   console.error(`prebuilds/${name} was older than its sources, and is left out: npm run release builds all add-ons`)
 }
 if (process.platform === 'linux' && process.env.MILLRACE_NATIVE !== 'off') {
-  await import('./typescript.mjs')
   const { prebuiltPath } = await import('../src/base/native/addon-path.ts')
   if (!existsSync(prebuiltPath())) {
     run(process.execPath, 'scripts/build-native.mjs')

@@ -1,7 +1,6 @@
 // Starts a client's program on the newest Node, and asks it for samples.
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { newestNode } from '../../scripts/clients/lib/node-programs.ts'
 
 const TIMEOUT_MS = 60_000
 
@@ -18,7 +17,6 @@ export class ClientProcess {
 
   private constructor(program: string, order: object) {
     this.#child = fork(program, [JSON.stringify(order)], {
-      execPath: newestNode(),
       execArgv: [],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })

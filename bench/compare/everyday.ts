@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { compressedBatch } from '../../src/base/compression/record-batches.ts'
-import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
+import { crc32c } from '../../src/base/lib/crc32c.ts'
 import { batchOf } from '../../test/kit/batches.ts'
 import { seededFractions } from '../../test/kit/random.ts'
 import type { Topic } from './admin.ts'

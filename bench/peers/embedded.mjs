@@ -13,7 +13,7 @@
 //   pino, sonic-boom a line each, written before `append` returns: not durable 4 KiB at a time, durable each with an
 //   fsync
 //
-// The packages come from bench/packages. better-sqlite3 needs Node 22 or newer.
+// The packages come from bench/packages.
 import { join } from 'node:path'
 import { importPackage } from '../compare/packages.ts'
 

@@ -1,7 +1,7 @@
 // A service that books each order, ships it, and logs through pino. It needs no restart when its database, the schema
 // registry or all brokers are away for a while. Any number of these may run, and may be killed at any time.
 //
-//   npm install PATH/millrace-0.6.0.tgz && npm run build && psql -f tables.sql && npm start
+//   npm install PATH/millrace-0.7.0.tgz && npm run build && psql -f tables.sql && npm start
 //
 // MILLRACE_BOOTSTRAP and MILLRACE_REGISTRY name the cluster, and PGHOST and PGUSER the database. The topic `orders` has
 // values with a schema, and the fields `id` and `cents`.

@@ -1,5 +1,4 @@
-// gzip and zstd, by the libraries that are in the process. Node contains and exports zlib, and from 22.15 on zstd too.
-// With an older Node the system's zstd is used, if there is one.
+// gzip and zstd, by the libraries that are in the process. Node contains and exports both.
 //
 // Both are looked up on first use, so that the add-on needs neither to be built or loaded. The few types of their
 // stable interfaces are declared here.
@@ -12,8 +11,8 @@ namespace millrace {
 static constexpr size_t PIECE_BYTES = 64 << 10;
 
 template <typename Function>
-static bool find_function(void* library, const char* name, Function& function) {
-  function = reinterpret_cast<Function>(dlsym(library, name));
+static bool find_function(const char* name, Function& function) {
+  function = reinterpret_cast<Function>(dlsym(RTLD_DEFAULT, name));
   return function != nullptr;
 }
 
@@ -52,18 +51,15 @@ struct Zlib {
 
   static const Zlib* find() {
     static const Zlib found;
-    return found.inflate == nullptr ? nullptr : &found;
+    return found.is_whole_ ? &found : nullptr;
   }
 
  private:
+  bool is_whole_;
+
   Zlib() {
-    if (load(RTLD_DEFAULT)) return;
-    void* const library = dlopen("libz.so.1", RTLD_NOW | RTLD_LOCAL);
-    if (library == nullptr || !load(library)) inflate = nullptr;
-  }
-  bool load(void* library) {
-    return find_function(library, "inflateInit2_", inflateInit2_) && find_function(library, "inflateReset", inflateReset) &&
-           find_function(library, "inflateEnd", inflateEnd) && find_function(library, "inflate", inflate);
+    is_whole_ = find_function("inflateInit2_", inflateInit2_) && find_function("inflate", inflate) &&
+               find_function("inflateReset", inflateReset) && find_function("inflateEnd", inflateEnd);
   }
 };
 
@@ -148,20 +144,16 @@ struct Zstd {
 
   static const Zstd* find() {
     static const Zstd found;
-    return found.decompressStream == nullptr ? nullptr : &found;
+    return found.is_whole_ ? &found : nullptr;
   }
 
  private:
+  bool is_whole_;
+
   Zstd() {
-    if (load(RTLD_DEFAULT)) return;
-    void* const library = dlopen("libzstd.so.1", RTLD_NOW | RTLD_LOCAL);
-    if (library == nullptr || !load(library)) decompressStream = nullptr;
-  }
-  bool load(void* library) {
-    return find_function(library, "ZSTD_createDStream", createDStream) &&
-           find_function(library, "ZSTD_freeDStream", freeDStream) &&
-           find_function(library, "ZSTD_initDStream", initDStream) && find_function(library, "ZSTD_isError", isError) &&
-           find_function(library, "ZSTD_decompressStream", decompressStream);
+    is_whole_ = find_function("ZSTD_createDStream", createDStream) && find_function("ZSTD_freeDStream", freeDStream) &&
+               find_function("ZSTD_initDStream", initDStream) && find_function("ZSTD_isError", isError) &&
+               find_function("ZSTD_decompressStream", decompressStream);
   }
 };
 

@@ -2,6 +2,7 @@
 //
 // A broker sends aborted records too, with a list of their transactions: dropping them is the consumer's job (KIP-98).
 
+import { crc32c } from '../base/lib/crc32c.ts'
 import {
   batchIsControl,
   batchIsTransactional,
@@ -12,7 +13,6 @@ import {
   isBatchIntactAt,
 } from '../base/wire/record-batch.ts'
 import { RecordCursor } from '../base/wire/record-cursor.ts'
-import { crc32c } from './checksum.ts'
 import { addRecords, batchesIn, type FetchedRecord } from './records.ts'
 
 export interface AbortedTransaction {

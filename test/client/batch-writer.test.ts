@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
+import { crc32c } from '../../src/base/lib/crc32c.ts'
 import {
   BATCH_CRC_FROM,
   batchBaseOffset,

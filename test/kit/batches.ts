@@ -1,7 +1,7 @@
 // Builds and reads uncompressed record batches. The CRC is computed in JavaScript, independently of the add-on.
 import { compressedBatch } from '../../src/base/compression/record-batches.ts'
+import { crc32c } from '../../src/base/lib/crc32c.ts'
 import { Codec } from '../../src/base/model/codec.ts'
-import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import {
   BATCH_CRC_FROM,
   BATCH_HEADER_BYTES,

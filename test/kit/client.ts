@@ -73,7 +73,7 @@ export class Client {
 
   constructor(socket: Socket) {
     this.socket = socket
-    socket.on('data', (bytes) => this.#responses.take(bytes, (frame) => this.#onFrame(frame)))
+    socket.on('data', (bytes: Buffer) => this.#responses.take(bytes, (frame) => this.#onFrame(frame)))
     socket.on('end', () => socket.destroy())
     socket.on('error', () => undefined)
     this.closed = new Promise((resolve) => socket.on('close', resolve))

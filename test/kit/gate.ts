@@ -48,7 +48,7 @@ export class Gate {
     const far = connect({ host: '127.0.0.1', port, noDelay: true })
     this.#join(near, far)
     this.#join(far, near)
-    near.prependOnceListener('data', (bytes) => {
+    near.prependOnceListener('data', (bytes: Buffer) => {
       const length = bytes.readInt16BE(CLIENT_ID_AT - 2)
       const clientId = bytes.toString('latin1', CLIENT_ID_AT, CLIENT_ID_AT + length)
       const node = Number(/\d+$/.exec(clientId)?.[0])
@@ -62,7 +62,7 @@ export class Gate {
 
   #join(from: Socket, to: Socket): void {
     this.#sockets.set(from, null)
-    from.on('data', (bytes) => {
+    from.on('data', (bytes: Buffer) => {
       const delayMs = this.#delays.get(from) ?? 0
       if (delayMs === 0) to.write(bytes)
       else setTimeout(() => to.write(bytes), delayMs)

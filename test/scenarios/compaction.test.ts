@@ -1,7 +1,7 @@
 // Compaction in a running broker: old values are removed while consumers read, and committed offsets survive it.
 import { expect, test } from 'vitest'
+import { crc32c } from '../../src/base/lib/crc32c.ts'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
-import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import { RecordBatchBuilder } from '../../src/base/wire/record-batch-builder.ts'
 import { alterTopic, type Client, createTopic, fetch, produce } from '../kit/client.ts'
 import { commit, committed, findCoordinators } from '../kit/group-client.ts'

@@ -2,9 +2,9 @@
 // validation.
 import { expect, test } from 'vitest'
 import { compressedBatch, decompressedBatch } from '../../src/base/compression/record-batches.ts'
+import { crc32c } from '../../src/base/lib/crc32c.ts'
 import { Codec } from '../../src/base/model/codec.ts'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
-import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import { batchOf, recordsIn, type TestRecord } from '../kit/batches.ts'
 import {
   alterTopic,

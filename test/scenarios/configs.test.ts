@@ -1,7 +1,7 @@
 // An altered topic config applies to every partition on every shard from the response on, and survives a restart.
 import { expect, onTestFinished, test } from 'vitest'
+import { crc32c } from '../../src/base/lib/crc32c.ts'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
-import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import {
   alterDefaults,

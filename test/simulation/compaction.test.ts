@@ -1,8 +1,8 @@
 // Compaction runs over logs while they grow. The last acknowledged record of each key survives, no record changes its
 // offset, and what a tombstone has deleted does not come back. storage/main.ts covers crashes.
 import { expect, test } from 'vitest'
+import { crc32c } from '../../src/base/lib/crc32c.ts'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
-import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import { COUNTER } from '../../src/base/observe/counters.ts'
 import type { MetadataRecord } from '../../src/base/wire/generated/metadata-records.ts'
 import { RecordBatchBuilder } from '../../src/base/wire/record-batch-builder.ts'

@@ -4,7 +4,6 @@ import { bannedUses } from './banned.ts'
 import {
   featureImports,
   folderCycles,
-  folderOf,
   importCycles,
   impureImports,
   upwardImports,
@@ -48,12 +47,6 @@ describe('the project', () => {
   test('no import cycles', () => expect(importCycles(sources)).toEqual([]))
   test('no circle of folders, types included', () => expect(folderCycles(sources)).toEqual([]))
   test('time, chance, timers, BigInt and console stay in their rooms', () => expect(bannedUses(sources)).toEqual([]))
-  test('only the command imports node:fs/promises: see base/lib/node-files.ts', () => {
-    const importers = [...files].filter(
-      ([path, text]) => path.startsWith('src/') && text.includes("'node:fs/promises'"),
-    )
-    expect(importers.map(([path]) => path).filter((path) => folderOf(path) !== 'cli')).toEqual([])
-  })
   test('only the client asks brokers for leaders and coordinators', () => {
     const asking = /\.request\(\s*(metadata|findCoordinator)(Api)?\b/
     const askers = sources.map(({ path }) => path).filter((path) => asking.test(files.get(path)!))

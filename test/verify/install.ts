@@ -11,14 +11,14 @@
 
 import { cpSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { NEWEST_NODE, nodeProgram, npmPackages } from '../../scripts/clients/lib/node-programs.ts'
+import { nodeProgram, npmPackages } from '../../scripts/clients/lib/node-programs.ts'
 import { cached, install } from '../kit/cache.ts'
 import { run, runToEnd } from '../kit/run.ts'
 import { tryOut } from './install/try-out.ts'
 import { ROOT, requirePrograms, typescriptCommand, verify } from './lib/verify.ts'
 
 const INSTALL_SECONDS_MAX = 10
-const NODES = ['20.20.2', '22.24.0', '24.23.0', NEWEST_NODE]
+const NODES = ['26.14.0', process.versions.node]
 const MUSL_NODE = '24.19.0'
 /** The PATH of an installation has only these programs and Node.js: no compiler, make or Python. */
 const TOOLS = ['timeout', 'sh', 'bash', 'env', 'uname', 'tar', 'gzip', 'sed', 'dirname', 'basename', 'cat', 'ldd']
@@ -50,7 +50,7 @@ await verify(
     }
 
     for (const [manager, command] of Object.entries(commands).filter(([name]) => only.includes(name))) {
-      for (const version of manager === 'plain' ? [NEWEST_NODE] : NODES) {
+      for (const version of manager === 'plain' ? [process.versions.node] : NODES) {
         const node = nodeProgram(version)
         const cwd = createProject(`${manager}-${version}`)
         const PATH = `${cwd}-bin`
@@ -122,7 +122,7 @@ async function pack(npm: string, directory: string, only: string[]): Promise<str
 function arm64Node(): string[] {
   requirePrograms('qemu-aarch64-static')
   if (!existsSync('/usr/aarch64-linux-gnu/lib')) throw new Error('arm64 needs: apt-get install libstdc++6-arm64-cross')
-  return ['qemu-aarch64-static', '-L', '/usr/aarch64-linux-gnu', nodeProgram(NEWEST_NODE, 'linux-arm64')]
+  return ['qemu-aarch64-static', '-L', '/usr/aarch64-linux-gnu', nodeProgram(process.versions.node, 'linux-arm64')]
 }
 
 /** PyPI has a build of Node.js for musl. */

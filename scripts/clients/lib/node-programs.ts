@@ -5,13 +5,6 @@ import { join } from 'node:path'
 import { cached, install, versionOf } from '../../../test/kit/cache.ts'
 import type { Environment } from '../../../test/kit/run.ts'
 
-export const NEWEST_NODE = '26.15.1'
-
-/** Some clients of other projects do not run on the oldest Node that millrace supports. */
-export function newestNode() {
-  return nodeProgram(NEWEST_NODE)
-}
-
 /** Returns the path of a Node.js binary, which npm has as a package. */
 export function nodeProgram(version: string, machine = 'linux-x64') {
   const folder = cached(`node-${machine === 'linux-x64' ? '' : `${machine}-`}${version}`, (empty) => {

@@ -1,6 +1,6 @@
 import type { ClientDriver } from '../lib/client.ts'
 import { ALL_STRATEGIES, PROGRAM_DEFAULTS } from '../lib/client.ts'
-import { NEWEST_NODE, newestNode, npmPackages, placeProgram } from '../lib/node-programs.ts'
+import { npmPackages, placeProgram } from '../lib/node-programs.ts'
 
 const VERSION = '2.20.0'
 
@@ -12,6 +12,10 @@ export default {
   installed() {
     const folder = npmPackages(`platformatic-kafka-${VERSION}`, { '@platformatic/kafka': VERSION })
     const program = placeProgram(folder, new URL('./program.mjs', import.meta.url))
-    return { version: VERSION, runtime: `Node ${NEWEST_NODE.split('.')[0]}`, command: [newestNode(), program] }
+    return {
+      version: VERSION,
+      runtime: `Node ${process.versions.node.split('.')[0]}`,
+      command: [process.execPath, program],
+    }
   },
 } satisfies ClientDriver

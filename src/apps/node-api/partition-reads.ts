@@ -1,9 +1,9 @@
 // Reads one partition without a group, from the engine's shards or from its leader.
 
+import { crc32c } from '../../base/lib/crc32c.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { batchLeaderEpoch, isBatchIntact } from '../../base/wire/record-batch.ts'
 import { listOf } from '../../base/wire/rows.ts'
-import { crc32c } from '../../client/checksum.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { ISOLATION_LEVELS, type IsolationLevel } from '../../client/consumer/positions.ts'
 import type { AbortedTransaction } from '../../client/fetched-batches.ts'

@@ -35,7 +35,7 @@ export class NodeThread {
 
   constructor(onFailed: (error: Error) => void) {
     this.#calls = new ThreadCalls(this.#worker, { onFailed, onPaused: () => this.#onPaused() })
-    this.#worker.on('error', (error) => {
+    this.#worker.on('error', (error: Error) => {
       this.#calls.rejectAll(error)
       onFailed(error)
     })

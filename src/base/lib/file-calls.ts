@@ -1,11 +1,12 @@
 // The file calls under a real `Disk`. Node's threads carry them out, unless a log directory has its own: see
 // base/native/directory-files.ts.
 
-import type { Stats, StatsFs } from 'node:fs'
-import * as node from './node-files.ts'
+import * as fs from 'node:fs'
+import { lstat, mkdir, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
+import { promisify } from 'node:util'
 
-export type FileStatus = Pick<Stats, 'size' | 'blocks' | 'mode' | 'nlink' | 'mtimeMs'>
-export type FileSystemStatus = Pick<StatsFs, 'type' | 'bsize' | 'blocks' | 'bfree' | 'bavail'> & {
+export type FileStatus = Pick<fs.Stats, 'size' | 'blocks' | 'mode' | 'nlink' | 'mtimeMs'>
+export type FileSystemStatus = Pick<fs.StatsFs, 'type' | 'bsize' | 'blocks' | 'bfree' | 'bavail'> & {
   readonly frsize?: number
 }
 
@@ -30,21 +31,25 @@ export interface FileCalls {
   remove(path: string): Promise<void>
 }
 
+// `node:fs/promises` has these only for its handles, and the add-on needs plain descriptors.
+const read = promisify(fs.read)
+const write = promisify(fs.write)
+
 export const nodeFiles: FileCalls = {
-  open: node.open,
-  close: node.close,
-  read: async (descriptor, into, position) => (await node.read(descriptor, into, 0, into.length, position)).bytesRead,
+  open: promisify(fs.open),
+  close: promisify(fs.close),
+  read: async (descriptor, into, position) => (await read(descriptor, into, 0, into.length, position)).bytesRead,
   write: async (descriptor, bytes, position) =>
-    (await node.write(descriptor, bytes, 0, bytes.length, position)).bytesWritten,
-  fsync: node.fsync,
-  fdatasync: node.fdatasync,
-  ftruncate: node.ftruncate,
-  fstat: node.fstat,
-  stat: node.stat,
-  lstat: node.lstat,
-  statfs: node.statfs,
-  readdir: node.readdir,
-  mkdir: node.mkdir,
-  rename: node.rename,
-  remove: (path) => node.rm(path, { recursive: true, force: true }),
+    (await write(descriptor, bytes, 0, bytes.length, position)).bytesWritten,
+  fsync: promisify(fs.fsync),
+  fdatasync: promisify(fs.fdatasync),
+  ftruncate: promisify(fs.ftruncate),
+  fstat: promisify(fs.fstat),
+  stat,
+  lstat,
+  statfs,
+  readdir,
+  mkdir,
+  rename,
+  remove: (path) => rm(path, { recursive: true, force: true }),
 }

@@ -1,11 +1,11 @@
 // Implements `Env` with the machine's clock, randomness and files (see env.ts).
 import { randomBytes, randomFillSync } from 'node:crypto'
 import { constants } from 'node:fs'
+import { access, chmod, mkdir, stat } from 'node:fs/promises'
 import type { DirectoryTurns } from './directory-turns.ts'
 import type { Clock, Disk, Env, OpenMode, Random } from './env.ts'
 import { type FileCalls, nodeFiles } from './file-calls.ts'
 import { spaceOf } from './file-system-space.ts'
-import { access, chmod, mkdir, stat } from './node-files.ts'
 import { isWindows } from './platform.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { setTimeout } from './timers.ts'

@@ -90,7 +90,7 @@ export class ThreadCalls<Remote, Local = object> {
   #call(method: string, args: unknown[], transfer: readonly MessagePort[]): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const id = ++this.#lastId
-      this.#port.postMessage({ id, method, args }, transfer)
+      this.#port.postMessage({ id, method, args }, [...transfer])
       this.#inFlight.set(id, { resolve, reject })
     })
   }

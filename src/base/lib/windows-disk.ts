@@ -11,10 +11,10 @@
 // Node gives Windows every path with the prefix \\?\, so the limit of 260 characters and the reserved names, such as
 // AUX, do not apply. For letter case, see letter-case.ts, and for locks, directory-lock.ts.
 import { randomUUID } from 'node:crypto'
+import { lstat, rmdir } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { type Disk, DiskError, type DiskFile, type OpenMode } from './env.ts'
 import { readSmallFile } from './files.ts'
-import { lstat, rmdir } from './node-files.ts'
 import { attempt, codeOf, diskError } from './real-file.ts'
 import { setTimeout } from './timers.ts'
 import { withFile } from './with-file.ts'

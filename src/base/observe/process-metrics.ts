@@ -3,7 +3,7 @@
 //
 // They are read from /proc at each scrape. A value that is not available is omitted.
 
-import { readdir, readFile } from '../lib/node-files.ts'
+import { readdir, readFile } from 'node:fs/promises'
 import { installedPackage } from '../lib/package-folder.ts'
 import { counter, type Family, gauge } from './prometheus.ts'
 

@@ -1,10 +1,10 @@
 // The bytes of a batch on their way to a leader, or of a part of one that was too large.
 
 import { compressedBatch } from '../../base/compression/record-batches.ts'
+import { crc32c } from '../../base/lib/crc32c.ts'
 import { viewOf } from '../../base/lib/view-of.ts'
 import { Codec } from '../../base/model/codec.ts'
 import { batchCompression, sealBatch, setBatchProducer } from '../../base/wire/record-batch.ts'
-import { crc32c } from '../checksum.ts'
 import { addRecords, batchOf, type FetchedRecord } from '../records.ts'
 import type { Batch } from './batch.ts'
 import type { Queued, Stamp } from './partition-queue.ts'

@@ -2,11 +2,11 @@
 // schemas. Nothing is retried.
 
 import { compressedBatch } from '../../base/compression/record-batches.ts'
+import { crc32c } from '../../base/lib/crc32c.ts'
 import { REGISTRY_CLIENT_ID } from '../../base/model/caller.ts'
 import { Codec } from '../../base/model/codec.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
-import { crc32c } from '../../base/native/stand-in/crc32c.ts'
 import type { MetadataResponse } from '../../base/wire/generated/03-metadata.ts'
 import { configsOf } from '../../client/admin/configs.ts'
 import { createTopic, type NewTopic } from '../../client/admin/topics.ts'

@@ -68,7 +68,8 @@ export class CleanerPool {
       ownsThread: threads !== null,
     })
     if (threads === null) return (await import('./cleaner-thread.ts')).default(task())
-    return this.#turns.run(() => threads.run(task(), { transferList: [port] }))
+    // piscina derives this option's type from the wrong overload of `postMessage`.
+    return this.#turns.run(() => threads.run(task(), { transferList: [port] as never }))
   }
 
   async close(): Promise<void> {

@@ -1,7 +1,7 @@
 // `millrace topic hot`, and the time until a group loses data, against a broker in memory.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { fetch } from '../../../src/client/apis.ts'
 import { Client as RecordsClient } from '../../../src/client/client.ts'
 import { batchOf, produceBatch, produceRecords } from '../../../src/client/records.ts'

@@ -1,17 +1,17 @@
 // Tests the lock of a directory that several processes want.
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, type Stats } from 'node:fs'
+import { stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { DirectoryInUseError, lockDirectory } from '../../../src/base/lib/directory-lock.ts'
-import { stat } from '../../../src/base/lib/node-files.ts'
 import { realEnv } from '../../../src/base/lib/real-env.ts'
 import { loadNative } from '../../../src/base/native/load.ts'
 import { standIn } from '../../../src/base/native/stand-in/stand-in.ts'
 import { DataDirectories } from '../../../src/server/broker/directories/data-directories.ts'
 
-vi.mock('../../../src/base/lib/node-files.ts', async (load) => {
-  const real = await load<typeof import('../../../src/base/lib/node-files.ts')>()
+vi.mock('node:fs/promises', async (load) => {
+  const real = await load<typeof import('node:fs/promises')>()
   return { ...real, stat: vi.fn(real.stat) }
 })
 

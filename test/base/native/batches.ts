@@ -1,6 +1,6 @@
 // Encodes record batches field by field, from the protocol's description alone. It uses nothing of src/ but the
 // reference checksum.
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 
 export interface BatchRecord {
   timestampDelta?: number

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { crc32c as standIn } from '../../../src/base/lib/crc32c.ts'
 import { loadAddon } from '../../../src/base/native/load.ts'
-import { crc32c as standIn } from '../../../src/base/native/stand-in/crc32c.ts'
 import { seededIntegers } from '../../kit/random.ts'
 
 /** The definition, a bit at a time. */

@@ -62,7 +62,7 @@ function dial(port: number): Client {
       }),
     closed: new Promise((resolve) => socket.on('end', resolve).on('close', () => resolve())),
   }
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     chunks.push(chunk)
     client.receivedBytes += chunk.length
     for (const look of waiters) look()

@@ -456,7 +456,11 @@ export class FakeFile implements DiskFile {
 export function fakeEnv(disk: Disk, seed: number): Env {
   const random = seededRandom(seed)
   return {
-    clock: { nowMs: () => 0, wallMs: () => 1_700_000_000_000, sleep: () => new Promise(setImmediate) },
+    clock: {
+      nowMs: () => 0,
+      wallMs: () => 1_700_000_000_000,
+      sleep: () => new Promise((resolve) => setImmediate(resolve)),
+    },
     random: { uint32: random, bytes: (count) => Uint8Array.from({ length: count }, () => random()) },
     disk,
   }

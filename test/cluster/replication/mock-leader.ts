@@ -125,7 +125,7 @@ export class MockLeader {
   #serve(socket: Socket): void {
     this.#sockets.add(socket)
     const frames = new Frames()
-    socket.on('data', (bytes) => frames.take(bytes, (frame) => this.#onFrame(socket, frame)))
+    socket.on('data', (bytes: Buffer) => frames.take(bytes, (frame) => this.#onFrame(socket, frame)))
     socket.on('error', () => undefined)
     socket.on('close', () => this.#sockets.delete(socket))
   }

@@ -149,7 +149,7 @@ describe('SASL', () => {
     const socket = connectPlain(ports.plainSasl, '127.0.0.1')
     const frames = new Frames()
     const lengths = [] as number[]
-    socket.on('data', (bytes) => frames.take(bytes, ({ length }) => lengths.push(length)))
+    socket.on('data', (bytes: Buffer) => frames.take(bytes, ({ length }) => lengths.push(length)))
     socket.write(
       requestFrame(saslHandshakeApi.key, 0, 1, 'old', (writer) =>
         saslHandshakeApi.write(writer, 0, { mechanism: 'PLAIN' }),

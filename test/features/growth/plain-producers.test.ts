@@ -1,10 +1,10 @@
 // What becomes of the batches of producers without idempotence while a topic grows from one partition to two.
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { viewOf } from '../../../src/base/lib/view-of.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { LATEST } from '../../../src/base/model/offset-marks.ts'
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import { NO_TIMESTAMP, sealBatch, setBatchMaxTimestamp } from '../../../src/base/wire/record-batch.ts'
 import { callController } from '../../../src/client/admin/private-calls.ts'
 import { grownTopicsAt } from '../../../src/features/growth/admin/state.ts'

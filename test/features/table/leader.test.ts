@@ -1,12 +1,12 @@
 // The leader's checks of a condition, with requests that a table would not always send.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { createTimeMemory, NodeTime } from '../../../src/base/lib/node-time.ts'
 import { realClock } from '../../../src/base/lib/real-env.ts'
 import { CONFLICT } from '../../../src/base/model/append-results.ts'
 import { Codec } from '../../../src/base/model/codec.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import { batchOf } from '../../../src/client/records.ts'
 import { bitsOf, type Condition, conditionBytes, ID_HEADER } from '../../../src/features/table/model/condition.ts'
 import { Conditions } from '../../../src/features/table/shard/conditions.ts'

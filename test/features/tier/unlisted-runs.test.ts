@@ -1,7 +1,7 @@
 // What becomes of runs that no manifest lists: in a leader's sweep, and in a repair.
 import { expect, test } from 'vitest'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { realRandom } from '../../../src/base/lib/real-env.ts'
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import { emptyBatchAt } from '../../../src/base/wire/record-batch-builder.ts'
 import { emptyManifest, extended } from '../../../src/features/tier/service/format/manifest.ts'
 import { compactRuns } from '../../../src/features/tier/service/partition/compaction.ts'

@@ -3,12 +3,12 @@
 import { describe, expect, test } from 'vitest'
 import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
 import { type TopicSettings, topicSettings } from '../../../src/base/config/topic-configs.ts'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { RECORDS_WITH_INVALID_TIMESTAMP, RECORDS_WITHOUT_KEY } from '../../../src/base/model/append-results.ts'
 import { ANONYMOUS } from '../../../src/base/model/caller.ts'
 import { Codec } from '../../../src/base/model/codec.ts'
 import { ConnectionUse } from '../../../src/base/model/connection-use.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import {
   type ProduceRequest,
   ProduceResponse,

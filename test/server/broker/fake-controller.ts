@@ -32,7 +32,7 @@ export class FakeController {
       this.#sockets.add(socket)
       const frames = new Frames(1 << 20)
       socket.on('error', () => undefined)
-      socket.on('data', (bytes) => frames.take(bytes, (frame) => serve(socket, frame, respond)))
+      socket.on('data', (bytes: Buffer) => frames.take(bytes, (frame) => serve(socket, frame, respond)))
     })
   }
 

@@ -8,7 +8,7 @@ import { LedTraffic } from '../../../src/server/shard/reports/led-traffic.ts'
 import { ClusterModel } from '../../simulation/balance/model.ts'
 
 const disk = vi.hoisted(() => ({ usedShare: 0.5 }))
-vi.mock('../../../src/base/lib/node-files.ts', async (original) => ({
+vi.mock('node:fs/promises', async (original) => ({
   ...(await original<object>()),
   statfs: async () => {
     const free = 1e9 * (1 - disk.usedShare)

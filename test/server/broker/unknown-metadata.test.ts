@@ -1,9 +1,9 @@
 // A later release has stored ACLs and configs that this one does not know.
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { realEnv } from '../../../src/base/lib/real-env.ts'
 import { ALL_OPERATIONS, Operation, Permission, ResourceType } from '../../../src/base/model/acl.ts'
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import { alterConfigsApi } from '../../../src/base/wire/generated/33-alter-configs.ts'
 import { HIDDEN_BROKER } from '../../../src/base/wire/metadata-record.ts'
 import { RESOURCE_BROKER, RESOURCE_GROUP, RESOURCE_TOPIC } from '../../../src/cluster/metadata/configs.ts'

@@ -1,7 +1,7 @@
 // Topics with schema validation, on a broker with two shards.
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
 import { batchOf, produceBatch, produceRecords, type RecordToProduce } from '../../../src/client/records.ts'
 import { connect, createTopics, withClient } from '../../kit/admin.ts'

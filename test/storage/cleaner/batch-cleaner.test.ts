@@ -1,6 +1,6 @@
 // What compaction retains of record batches. test/verify/compaction.ts compares the same rules with Apache Kafka.
 import { expect, test } from 'vitest'
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { BATCH_CRC_FROM, batchCrc, ControlType } from '../../../src/base/wire/record-batch.ts'
 import { BatchCleaner, type CleaningRules } from '../../../src/storage/cleaner/batch-cleaner.ts'
 import { OffsetMap } from '../../../src/storage/cleaner/offset-map.ts'

@@ -1,6 +1,6 @@
 // A compaction pass on a fake disk, and the clean offset that it reports.
 import { afterEach, expect, test, vi } from 'vitest'
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
 import { cleanLog } from '../../../src/storage/cleaner/clean-log.ts'

@@ -1,6 +1,6 @@
 // Builds and decodes small logs, for tests of compaction.
 
-import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import {
   batchAttributes,
   batchBaseOffset,

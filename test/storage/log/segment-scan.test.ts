@@ -1,8 +1,8 @@
 // A scan separates the intact batches of a segment from its damage, and accounts for every byte and every offset.
 import { expect, test } from 'vitest'
+import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { DiskError } from '../../../src/base/lib/env.ts'
 import { batchBaseOffset, batchLastOffset } from '../../../src/base/wire/record-batch.ts'
-import { crc32c } from '../../../src/client/checksum.ts'
 import { scanSegment } from '../../../src/storage/log/read/segment-scan.ts'
 import { batchOf } from '../../kit/batches.ts'
 

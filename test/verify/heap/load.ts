@@ -85,7 +85,7 @@ class Link {
   constructor(port: number) {
     const frames = new Frames()
     this.socket = connect({ host: '127.0.0.1', port, noDelay: true })
-    this.socket.on('data', (bytes) => frames.take(bytes, () => this.responses++))
+    this.socket.on('data', (bytes: Buffer) => frames.take(bytes, () => this.responses++))
   }
 
   async waitFor(responses: number): Promise<void> {

@@ -23,7 +23,7 @@ function bundlersIn(tools: string): Record<string, (entry: string, output: strin
     const options = {
       entry,
       mode: 'production',
-      target: 'node20',
+      target: 'node26',
       experiments: { outputModule: module },
       output: { path, filename, module },
     }
@@ -110,10 +110,7 @@ export async function toolchains({ directory, check }: Report): Promise<void> {
   }
 }
 
-/**
- * Resolves to the function that runs the round trip. A bundle on Node 20 only reads zstd, so that record is written
- * here.
- */
+/** Resolves to the function that runs the round trip, which also reads a record of zstd. */
 async function startServer(directory: string) {
   const address = `127.0.0.1:${await freePort()}`
   const registry = `http://${address}`

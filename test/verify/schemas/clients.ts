@@ -7,7 +7,7 @@ import { fail } from 'node:assert'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { newestNode, npmPackages, placeProgram } from '../../../scripts/clients/lib/node-programs.ts'
+import { npmPackages, placeProgram } from '../../../scripts/clients/lib/node-programs.ts'
 import { virtualPython } from '../../../scripts/clients/lib/python-programs.ts'
 import { produceRecords } from '../../../src/client/records.ts'
 import { createTopics, withClient } from '../../kit/admin.ts'
@@ -136,7 +136,7 @@ function installed(directory: string): Record<string, string[]> {
     '@confluentinc/schemaregistry': '1.10.1',
     '@kafkajs/confluent-schema-registry': '4.1.0',
   })
-  const node = [newestNode(), placeProgram(packages, new URL('./client.cjs', import.meta.url))]
+  const node = [process.execPath, placeProgram(packages, new URL('./client.cjs', import.meta.url))]
   const python = virtualPython('schema-clients-python-2.17.0', { 'confluent-kafka[avro,json,protobuf]': '2.17.0' })
   install(['go', 'build', '-o', join(directory, 'franz-go'), '.'], { cwd: join(import.meta.dirname, 'go') })
   return {

@@ -1,8 +1,8 @@
 // `millrace perf`: measures the throughput and the latency of any broker that speaks Kafka's protocol.
 
 import { type Command, Option } from 'commander'
+import { crc32c } from '../../../base/lib/crc32c.ts'
 import { Codec, codecNamed } from '../../../base/model/codec.ts'
-import { crc32c } from '../../../base/native/stand-in/crc32c.ts'
 import { producerLeaders } from '../../../client/admin/key-placement.ts'
 import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { COMPRESSIONS, integerParser } from '../arguments.ts'

@@ -1,5 +1,7 @@
 // Validates record batches step by step as native/records/batch.cc does, with the same statuses and rows. But it never
 // decompresses a batch, whatever the run's flags say.
+
+import { crc32c } from '../../lib/crc32c.ts'
 import { fromWords, highWord, lowWord } from '../../lib/int64.ts'
 import { hashIdOf, hashOfKey, KEY_HASHES, type KeyHash, KeySpread } from '../../model/key-hashes.ts'
 import {
@@ -41,7 +43,6 @@ import {
   RUN_TOO_MANY,
   RUN_WORDS,
 } from '../contract.ts'
-import { crc32c } from './crc32c.ts'
 
 // A batch's header: big-endian, at these offsets from the batch's first byte.
 const atLength = 8

@@ -120,7 +120,9 @@ export class StandInHandshaker implements Handshaker {
     const onEnd = () =>
       this.#fail(handshake, socket.bytesRead === 0 && event !== 'secure' ? '' : 'the peer closed the connection')
     socket.on('end', onEnd).on('close', onEnd)
-    socket.on('error', (error) => (error.code === 'ECONNRESET' ? onEnd() : this.#fail(handshake, reasonOf(error))))
+    socket.on('error', (error: NodeJS.ErrnoException) =>
+      error.code === 'ECONNRESET' ? onEnd() : this.#fail(handshake, reasonOf(error)),
+    )
     socket.once(event, () => this.#finish(handshake, socket as Verified, host))
     const becomeSlow = () => {
       this.#slow.add(handshake)

@@ -3,10 +3,11 @@
 //
 // `wake.ts` takes the doorbell's place (every doorbell is -1), threads are neither pinned nor named, and files are not
 // locked.
+
+import { crc32c } from '../../lib/crc32c.ts'
 import type { Native } from '../contract.ts'
 import { attachNote, StandInAcceptor, takeNote } from './acceptor.ts'
 import { StandInBatchValidator } from './batch.ts'
-import { crc32c } from './crc32c.ts'
 import { StandInDiskQueue } from './disk-queue.ts'
 import { StandInHandshaker } from './handshaker.ts'
 import { resolveName } from './names.ts'

@@ -78,7 +78,7 @@ export class ControllerConnection {
     this.#socket = socket
     this.#session = session
     socket.setTimeout(port.options.idleMsMax, () => this.#idle())
-    socket.on('data', (bytes) => this.#onData(bytes))
+    socket.on('data', (bytes: Buffer) => this.#onData(bytes))
     socket.on('drain', () => this.resume())
     socket.on('error', () => undefined)
     socket.on('close', () => this.close())

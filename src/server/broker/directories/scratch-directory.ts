@@ -3,12 +3,12 @@
 // A killed process leaves its directories behind, and the next start removes them. So they are named after the process,
 // and after its PID namespace, within which alone its id is unique.
 import { existsSync, lstatSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, sep } from 'node:path'
 import { diskReserveBytes } from '../../../base/config/limits.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import { requireMemoryFiles } from '../../../base/lib/memory-files.ts'
-import { mkdtemp, rm } from '../../../base/lib/node-files.ts'
 import { isLinux, isWindows } from '../../../base/lib/platform.ts'
 
 /** Files in this tmpfs have file descriptors that sendfile accepts, and an fsync of them costs nothing. */

@@ -4,12 +4,12 @@
 // Owner: the control thread. The files are polled, since a watch misses a swapped symbolic link and network file
 // systems.
 
+import { stat } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { TlsSettings } from '../../../base/config/security/security-settings.ts'
 import { listenerOfStoreSetting, withStoredStores } from '../../../base/config/security/stored-stores.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
-import { stat } from '../../../base/lib/node-files.ts'
 import type { TlsOptions } from '../../../base/native/tls-contract.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { loadTlsOptions } from '../../../base/tls/options.ts'

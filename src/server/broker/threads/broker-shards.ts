@@ -291,7 +291,6 @@ export class BrokerShards {
     const launcher = new ShardLauncher({
       ...parts,
       isInline: where === 'here',
-      ownsProcess: typeof where !== 'string',
       onShardDisk,
       onVacated,
     })

@@ -1,7 +1,7 @@
 // How `consume` handles a leader's responses: which records it prints, and where it resumes.
 import { expect, test } from 'vitest'
 import { recordToLine } from '../../../../src/apps/cli/records/record-text.ts'
-import { crc32c } from '../../../../src/base/native/stand-in/crc32c.ts'
+import { crc32c } from '../../../../src/base/lib/crc32c.ts'
 import { BATCH_CRC_FROM, ControlType, TRANSACTIONAL } from '../../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../../src/base/wire/record-batch-builder.ts'
 import { type Origin, PartitionPosition } from '../../../../src/client/consumer/partition-position.ts'

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from 'vitest'
 import { compressedBatch } from '../../../../src/base/compression/record-batches.ts'
+import { crc32c } from '../../../../src/base/lib/crc32c.ts'
 import { viewOf } from '../../../../src/base/lib/view-of.ts'
 import { Codec } from '../../../../src/base/model/codec.ts'
-import { crc32c } from '../../../../src/base/native/stand-in/crc32c.ts'
 import {
   batchBaseSequence,
   batchLastOffset,

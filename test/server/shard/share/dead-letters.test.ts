@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
+import { crc32c } from '../../../../src/base/lib/crc32c.ts'
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
-import { crc32c } from '../../../../src/base/native/stand-in/crc32c.ts'
 import { RecordBatchBuilder, type RecordToAppend } from '../../../../src/base/wire/record-batch-builder.ts'
 import { type DeadLetterSource, DeadLetters } from '../../../../src/server/shard/share/dead-letters.ts'
 import type { TopicRoute } from '../../../../src/storage/shard-storage/routes.ts'

@@ -7,8 +7,8 @@
 // services/registry/state/restoring.ts decides what conflicts, and what is missing.
 
 import { compressedBatch } from '../../../../base/compression/record-batches.ts'
+import { crc32c } from '../../../../base/lib/crc32c.ts'
 import { Codec } from '../../../../base/model/codec.ts'
-import { crc32c } from '../../../../base/native/stand-in/crc32c.ts'
 import { batchOf, produceBatch } from '../../../../client/records.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../../../../services/registry/schemas-topic.ts'
 import type { StoredRecord } from '../../../../services/registry/state/records.ts'

@@ -11,10 +11,10 @@
 //   root lies below the mount point, because an unmounted mount point still exists. `remove` does not check the root.
 
 import { createHash, randomUUID } from 'node:crypto'
+import { mkdir, readdir, stat, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { LIMITS } from '../../../../base/config/limits.ts'
 import type { DiskFile } from '../../../../base/lib/env.ts'
-import { mkdir, readdir, stat, statfs } from '../../../../base/lib/node-files.ts'
 import { realDisk as disk } from '../../../../base/lib/real-env.ts'
 import type { LockFolder } from './folder-lock.ts'
 import { type ByteRange, OBJECT_BYTES_MAX, type Store, type StoredObject } from './store.ts'
