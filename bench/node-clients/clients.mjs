@@ -3,8 +3,7 @@
 //   open({ bootstrap, topic, isLone, isQueue, require, before }) → { send(records), consume(onValue) }
 
 const group = `bench-${process.pid}`
-/** Earlier releases know no `from`. */
-const QUEUE = { concurrency: 64, prefetch: 500, config: { 'share.auto.offset.reset': 'earliest' } }
+const QUEUE = { concurrency: 64, prefetch: 500, from: 'beginning' }
 
 export const clients = {
   millrace,

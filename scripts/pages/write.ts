@@ -3,7 +3,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { apiTables } from './apis.ts'
-import { capabilityTables } from './capabilities.ts'
 import { longTestTables } from './long-tests.ts'
 import { metricTables } from './metrics.ts'
 import { benchTables, performanceTables, readmeTables } from './performance.ts'
@@ -15,7 +14,6 @@ export const GENERATED: Readonly<Record<string, () => Record<string, string> | P
   'README.md': readmeTables,
   'bench/README.md': benchTables,
   'docs/apis.md': apiTables,
-  'docs/cluster.md': capabilityTables,
   'docs/metrics.md': metricTables,
   'docs/performance.md': performanceTables,
   'docs/settings.md': settingsTables,

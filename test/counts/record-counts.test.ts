@@ -23,7 +23,7 @@ import { readTrace, strace } from '../verify/lib/strace.ts'
 type Counts = Record<string, number>
 
 /**
- * A call that is not named has the bound 0. The bytes were measured on Node.js 20. Those of a follower vary by 400
+ * A call that is not named has the bound 0. The bytes of a follower vary by 400
  * between records, so its bound is the highest of their usual values.
  */
 const WITH_RING = {
@@ -41,8 +41,8 @@ const HAS_RING = hasIoUring(loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }
 const BOUNDS = HAS_RING ? WITH_RING : WITHOUT_RING
 /** Equal runs differ by up to 32 bytes, because random ids and checksums need a box or do not. */
 const HEAP_NOISE_BYTES = 64
-/** Other releases of V8 lay their objects out differently. */
-const HEAP_ALLOWANCE = process.versions.node.startsWith('20.') ? 1 : 1.5
+/** Each release of V8 lays its objects out differently. */
+const HEAP_ALLOWANCE = 1.5
 
 /**
  * A receive of between once and twice this many bytes has a record. Fetches are shorter, and probes of peers longer.

@@ -7,7 +7,7 @@ import { DEFINITIONS } from '../../src/base/config/definitions.ts'
 import { isSetterConfig } from '../../src/base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS } from '../../src/base/config/groups/group-configs.ts'
 import { topicConfigs } from '../../src/base/config/topic-configs.ts'
-import { GENERATION } from '../../src/base/model/capabilities/peer.ts'
+import { GENERATION } from '../../src/base/model/peers.ts'
 import { leafCommands } from './commands.ts'
 import { type Block, hiddenConfigNames, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 

@@ -73,7 +73,8 @@ export class BrokerProcess extends NodeProcess {
       'log.dirs': directory,
       listeners: 'PLAINTEXT://127.0.0.1:0',
       ...(shards !== null && { 'millrace.shards': shards }),
-      // Several shards are meant to make requests cross between them. The first release does not know this setting.
+      // Several shards are meant to make requests cross between them. The first release, whose fixtures are written
+      // through this class too, does not know this setting.
       ...(shards !== null && shards > 1 && release === ROOT && { 'millrace.shards.gather.ms': -1 }),
       'num.partitions': 6,
       ...settings,

@@ -1,4 +1,4 @@
-// The cache outside git into which Apache Kafka, clients, other brokers and earlier releases are installed once.
+// The cache outside git into which Apache Kafka, clients, other brokers and the last release are installed once.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,7 +1,7 @@
 // Imposes the rules of Windows or macOS for files on `node:fs` in this thread: see other-system.mjs.
 //
 // The rules of Windows and their error codes follow libuv's src/win, and `verify wine` compares them with Wine. Where
-// versions differ, the stricter holds: libuv before 1.49, which Node 20 has, removes an open file only when it is
+// versions differ, the stricter holds: libuv may remove an open file only when it is
 // closed. Three rules that Wine lacks (test/systems/file-rules.ts), and those of macOS, have not been compared with the
 // real systems or their documents.
 //

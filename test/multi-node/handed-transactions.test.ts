@@ -11,7 +11,7 @@ import { killNodes } from '../kit/node-process.ts'
 import { freePort } from '../kit/ports.ts'
 import { QUICK_SETTINGS, soleController } from '../kit/settings.ts'
 import { addPartitions, describeTransaction, initProducer } from '../kit/transaction-client.ts'
-import { installRelease, RELEASES } from '../verify/lib/releases.ts'
+import { installRelease, LAST_RELEASE } from '../verify/lib/releases.ts'
 
 const base = temporaryDirectory('handed-transactions')
 
@@ -67,7 +67,7 @@ describe.each([0, 2])('at transaction.version %i, the producer goes on', (level)
 
   test('with the previous release', async () => {
     const options = { directory: join(base, `release-${level}`), settings: QUICK_SETTINGS }
-    const release = installRelease(RELEASES.at(-1)!.commit)
+    const release = installRelease(LAST_RELEASE.commit)
     await (await startBroker({ ...options, release })).stop()
     const producer = await storeBump(options, level)
     await using(await startBroker({ ...options, release }), (client) => expectToGoOn(client, producer))

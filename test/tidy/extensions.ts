@@ -1,21 +1,17 @@
 // Holds every private tag and ListOffsets timestamp. A new private call is a typed call, which needs neither: see
 // src/base/model/private-calls.ts. So an addition here is a decision, and its reason says why a typed call will not do.
-import type { Capability } from '../../src/base/model/capabilities/table.ts'
 
 export interface Extension {
-  /** It is null for what no peer is asked to understand. */
-  readonly capability: Capability | null
   readonly reason: string
   /** Each has its message, and the path of its field. */
   readonly tags?: readonly string[]
   readonly timestamps?: readonly number[]
 }
 
-const RELEASED_TOOLS = 'It is older than the typed calls, and released commands send it.'
+const RELEASED_TOOLS = 'It is older than the typed calls, and the last release sends it.'
 
 export const EXTENSIONS: readonly Extension[] = [
   {
-    capability: 'provenTopics',
     reason: 'They are part of a registration, which the controller decides as a whole.',
     tags: [
       'BrokerRegistrationRequest.incompleteBrokerEpoch',
@@ -24,27 +20,18 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'durableOffsets',
     reason: RELEASED_TOOLS,
     timestamps: [-1001, -1002],
   },
   {
-    capability: 'leaderSync',
-    reason: 'It goes to the shard that owns each partition, on the path of a commit.',
-    timestamps: [-1003],
-  },
-  {
-    capability: 'replicaSync',
     reason: 'It goes to the shard that owns each partition, on the path of a commit.',
     timestamps: [-1004],
   },
   {
-    capability: 'brokerLoad',
     reason: RELEASED_TOOLS,
     tags: ['DescribeLogDirsRequest.onlyLoad', 'DescribeLogDirsResponse.loads', 'DescribeLogDirsResponse.tiers'],
   },
   {
-    capability: 'groupHistory',
     reason: RELEASED_TOOLS,
     tags: [
       'ConsumerGroupDescribeRequest.onlyHistory',
@@ -55,7 +42,6 @@ export const EXTENSIONS: readonly Extension[] = [
     timestamps: [-1005],
   },
   {
-    capability: 'shareCounts',
     reason: RELEASED_TOOLS,
     tags: [
       'ShareAcknowledgeRequest.onlyCounts',
@@ -66,12 +52,10 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'conditionalAppend',
     reason: 'The condition must be judged together with its batch.',
-    tags: ['ProduceRequest.topicData.partitionData.expectedOffset', 'ApiVersionsResponse.conditionalAppend'],
+    tags: ['ProduceRequest.topicData.partitionData.expectedOffset'],
   },
   {
-    capability: 'balancer',
     reason: 'The reports ride on the heartbeats, and released commands ask for the plan.',
     tags: [
       'ListPartitionReassignmentsRequest.withBalance',
@@ -81,7 +65,6 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'connectionList',
     reason: RELEASED_TOOLS,
     tags: [
       'DescribeLogDirsRequest.onlyConnections',
@@ -90,7 +73,6 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'mirrors',
     reason: RELEASED_TOOLS,
     tags: [
       'DescribeLogDirsRequest.mirrorQuery',
@@ -101,12 +83,10 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'restore',
     reason: RELEASED_TOOLS,
     tags: ['DescribeLogDirsRequest.probe', 'DescribeLogDirsResponse.seesProbe'],
   },
   {
-    capability: 'scramKeys',
     reason: RELEASED_TOOLS,
     tags: [
       'DescribeUserScramCredentialsRequest.withKeys',
@@ -115,7 +95,6 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'shareState',
     reason: 'They are part of the state, which must be read and written as a whole.',
     tags: [
       'ReadShareGroupStateRequest.topics.partitions.fromOffset',
@@ -128,12 +107,10 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'arrivalTimes',
     reason: RELEASED_TOOLS,
     timestamps: [-1006, -1_000_000],
   },
   {
-    capability: 'notices',
     reason: RELEASED_TOOLS,
     tags: [
       'DescribeLogDirsResponse.tierAdvice',
@@ -146,7 +123,6 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'growth',
     reason: 'They go to the shard that owns the partition, and some responses carry records.',
     tags: [
       'ListOffsetsRequest.topics.partitions.fromOffset',
@@ -163,7 +139,6 @@ export const EXTENSIONS: readonly Extension[] = [
     timestamps: [-1007, -1008, -1009],
   },
   {
-    capability: 'growth',
     reason: 'They carry all typed calls, of which those of growth came first.',
     tags: [
       'IncrementalAlterConfigsRequest.call',
@@ -173,18 +148,15 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'leaderLeases',
     reason: 'A lease is counted from the heartbeat that has asked for it.',
     tags: ['BrokerHeartbeatRequest.leaseClaims', 'BrokerHeartbeatResponse.leaseResponses'],
   },
   {
-    capability: 'balancerPause',
     reason: 'It is a member of the report that released commands ask for.',
     tags: ['ListPartitionReassignmentsResponse.balances.paused'],
   },
   {
-    capability: 'moveReports',
-    reason: 'They are members of the reports of `balancer`.',
+    reason: "They are members of the balancer's reports.",
     tags: [
       'ListPartitionReassignmentsResponse.balances.brokers.refusal',
       'ListPartitionReassignmentsResponse.balances.moves.progress',
@@ -201,20 +173,16 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'idleFetches',
     reason: 'It changes how long its own fetch waits.',
     tags: ['FetchRequest.idleWaitMs'],
   },
   {
-    capability: 'damageRepair',
     reason: 'It goes to the shard that owns the partition, over the connection that has got the bad batch.',
     timestamps: [-(2 ** 32)],
   },
   {
-    capability: 'workerExtensions',
     reason: 'They change their own fetch or acknowledgement, or go to the shard that owns the partition.',
     tags: [
-      'ApiVersionsResponse.unattemptedRelease',
       'ShareFetchRequest.topics.partitions.beginsAt',
       'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.isUnattempted',
       'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.failure',
@@ -225,13 +193,11 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'tableConditions',
     reason: 'The condition must be judged together with its batch, and only the leader knows its end.',
     tags: ['ProduceRequest.topicData.partitionData.condition', 'ApiVersionsResponse.judgesConditions'],
     timestamps: [-1011],
   },
   {
-    capability: 'brokenLinks',
     reason: 'The reports ride on the heartbeats, and a successor is part of its change of the ISR.',
     tags: [
       'AlterPartitionRequest.topics.partitions.successor',
@@ -242,17 +208,14 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: 'leaseDurations',
-    reason: 'It is a member of the response of `leaderLeases`.',
+    reason: 'It is a member of the response about leases.',
     tags: ['BrokerHeartbeatResponse.leaseResponses.durationMs'],
   },
   {
-    capability: 'relayedStrays',
-    reason: 'It goes to the shard that owns the partition, as the other questions of `growth` do.',
+    reason: 'It goes to the shard that owns the partition, as the other questions of a growth do.',
     timestamps: [-1010],
   },
   {
-    capability: 'verdicts',
     reason: 'Clocks are compared at each heartbeat, and a call of their own would double the requests of an idle node.',
     tags: [
       'BrokerHeartbeatRequest.health',
@@ -262,27 +225,22 @@ export const EXTENSIONS: readonly Extension[] = [
     ],
   },
   {
-    capability: null,
-    reason: 'It tells every later capability, so no release needs another tag in the handshake.',
+    reason: 'It tells every later extension, so no release needs another tag in the handshake.',
     tags: ['ApiVersionsResponse.generation'],
   },
   {
-    capability: null,
     reason: 'It passes between shards, and never leaves the broker.',
     tags: ['StreamsGroupHeartbeatResponse.missingTopics'],
   },
   {
-    capability: 'tableFacts',
     reason: 'They must be as current as the end with which they come, and need no right on the cluster.',
     tags: ['ListOffsetsResponse.topics.partitions.facts'],
   },
   {
-    capability: 'jobWaits',
     reason: 'A release and its time must be stored in one write.',
     tags: ['ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.delayMs'],
   },
   {
-    capability: null,
     reason: 'They are stored in records that Apache Kafka must be able to load.',
     tags: [
       'GroupMetadataValue.members.memberEpoch',

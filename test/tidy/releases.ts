@@ -1,8 +1,8 @@
-// Finds code that judges a peer by its release. Only src/base/model/capabilities may: all other code asks whether the
-// peer, or the cluster, supports a capability.
-import { type Files, isGenerated, isSource, type Source } from './source-files.ts'
+// Finds code that judges a peer by its release. Only src/base/model/peers.ts may: all other code asks whether the peer
+// has millrace's extensions.
+import { type Files, isGenerated, isSource } from './source-files.ts'
 
-const CAPABILITIES_FOLDER = 'src/base/model/capabilities/'
+const PEERS = 'src/base/model/peers.ts'
 
 /** These read or write what another release has stored, which has no peer to ask. */
 const OF_STORED_DATA = [
@@ -29,16 +29,7 @@ const AGES = [
   /['"`]0\.\d+\.\d+['"`]/,
 ]
 
-/** These names tell a release. Each has the files that send it, or have a name of their own like it. */
-const SIGNS: Readonly<Record<string, readonly string[]>> = {
-  RELEASES: ['src/cluster/controller/releases.ts'],
-  CAPABILITIES: [],
-  GENERATION: ['src/server/broker/registration.ts'],
-  conditionalAppend: ['src/server/api/18-api-versions.ts'],
-  unattemptedRelease: ['src/server/api/18-api-versions.ts'],
-}
-
-const isChecked = (path: string) => isSource(path) && !isGenerated(path) && !path.startsWith(CAPABILITIES_FOLDER)
+const isChecked = (path: string) => isSource(path) && !isGenerated(path) && path !== PEERS
 
 /** Comments count too, since a guess from an absent field has no other trace. */
 export function namedReleases(files: Files): string[] {
@@ -46,14 +37,6 @@ export function namedReleases(files: Files): string[] {
     if (!isChecked(path) || OF_STORED_DATA.some((start) => path.startsWith(start))) return []
     const unwrapped = text.replaceAll(/\n *(\/\/|\*) /g, ' ')
     const found = AGES.flatMap((age) => age.exec(unwrapped)?.[0] ?? [])
-    return found.map((words) => `${path} says "${words}": name the capability instead`)
+    return found.map((words) => `${path} says "${words}": ask whether the peer has the extensions`)
   })
-}
-
-export function readSigns(sources: readonly Source[]): string[] {
-  return sources.flatMap(({ path, uses }) =>
-    uses
-      .filter(({ name }) => isChecked(path) && Object.hasOwn(SIGNS, name) && !SIGNS[name]!.includes(path))
-      .map(({ name, line }) => `${path}:${line} uses ${name}: ask whether the peer supports a capability`),
-  )
 }

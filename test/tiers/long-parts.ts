@@ -1,8 +1,8 @@
 // The parts of `npm run test:long`, each with the folders whose changes it would catch.
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SCRIPTS } from '../verify/lib/scripts.ts'
-import { ROOT, typescriptCommand } from '../verify/lib/verify.ts'
+import { typescriptCommand } from '../verify/lib/verify.ts'
 import { MANUAL_FILES, SLOW_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
 import { type Part, verifyCommand, vitestCommand } from './part.ts'
 
@@ -31,8 +31,7 @@ const BALANCE = ['src/cluster/balance']
 const GROUPS = ['src/groups/coordinator/groups']
 const TRANSACTIONS = ['src/groups/coordinator/transactions', 'src/storage/log/producers']
 const SHARE = ['src/groups/share', 'src/groups/coordinator/share']
-/** It is empty in a copy that verify/take-out.ts has taken the feature out of. */
-const folderOf = (feature: string) => [`src/features/${feature}`].filter((path) => existsSync(join(ROOT, path)))
+const folderOf = (feature: string) => [`src/features/${feature}`]
 const GROWTH = folderOf('growth')
 const MIRROR = folderOf('mirror')
 const TABLE = folderOf('table')
@@ -105,10 +104,8 @@ function longTests(name: string, pattern: RegExp, ...folders: (readonly string[]
 }
 
 export const LONG_PARTS: readonly LongPart[] = [
-  script('releases', STORAGE, RAFT, COMMAND, ['src/apps/engine', 'src/base/model/capabilities', 'src/index.ts']),
+  script('releases', STORAGE, RAFT, COMMAND, ['src/apps/engine', 'src/index.ts']),
   script('rolling', BROKER, CONTROLLER, REPLICATION),
-  script('rolling --release 30f03356', BROKER, CONTROLLER, REPLICATION),
-  script('rolling --release 8896dcfe', BROKER, CONTROLLER, REPLICATION),
   script('grow', BROKER, RAFT, COMMAND),
   script('kill', STORAGE),
   script('kill-at', STORAGE),
@@ -148,7 +145,6 @@ export const LONG_PARTS: readonly LongPart[] = [
   ...featureScript('global-table', TABLE),
   ...featureScript('tiering', TIER),
   ...featureScript('upgrade', GROWTH, MIRROR, TIER),
-  script('take-out', ['src/features']),
   script('schemas', ['src/services/registry']),
   script('telemetry', ['src/services/telemetry']),
   script('compaction', CLEANER),

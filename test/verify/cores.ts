@@ -5,8 +5,8 @@
 //
 //   surge     a sudden load gets 16 shards within 30 s, and no record is refused. Afterwards the memory returns
 //   threads   under a limit on threads the same load gets fewer shards and a log line, and no exit. It needs root
-//   earlier   two directories that 0.5.0 has written with 31 shards open whole, after a stop and after a kill, and
-//             0.5.0 opens them again after shards have come and gone
+//   earlier   two directories that the last release has written with 31 shards open whole, after a stop and after a
+//             kill, and it opens them again after shards have come and gone
 
 import { existsSync, mkdirSync, readFileSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -21,7 +21,7 @@ import { connectMany } from './crashes/crash-loop.ts'
 import { Producers } from './crashes/producers.ts'
 import { runParts } from './lib/parts.ts'
 import { createTopic } from './lib/records.ts'
-import { installRelease, releaseOf } from './lib/releases.ts'
+import { installRelease, LAST_RELEASE } from './lib/releases.ts'
 import { residentBytes } from './lib/usage.ts'
 import { megabytes, type Report, requireRoot, verify } from './lib/verify.ts'
 
@@ -117,7 +117,7 @@ async function threads({ directory, check }: Report): Promise<void> {
 }
 
 async function earlier({ directory, check }: Report): Promise<void> {
-  const release = installRelease(releaseOf('8825654b').commit)
+  const release = installRelease(LAST_RELEASE.commit)
   const settings = {
     'log.dirs': ['a', 'b'].map((name) => join(directory, name)).join(),
     'millrace.journal.bytes': 16 << 20,
@@ -126,11 +126,11 @@ async function earlier({ directory, check }: Report): Promise<void> {
   const old = { ...base, release, shards: 31 }
   const present = { ...base, shards: null, ...onHostWith(32) }
   const runs = [
-    ['0.5.0', old, 'stop'],
+    ['the last release', old, 'stop'],
     ['this release', present, 'kill'],
-    ['0.5.0', old, 'kill'],
+    ['the last release', old, 'kill'],
     ['this release, restless', restlessOptions(base), 'stop'],
-    ['0.5.0', { ...old, shards: 3 }, 'stop'],
+    ['the last release', { ...old, shards: 3 }, 'stop'],
   ] as const
   const producers = new Producers([{ name: 'kept', partitions: 70, isIdempotent: true, valueBytes: () => 100 }])
   for (const [round, [name, options, end]] of runs.entries()) {

@@ -1,4 +1,4 @@
-// Does one node of the first release become a cluster of three while it serves, and does that cluster survive the loss
+// Does one node of the last release become a cluster of three while it serves, and does that cluster survive the loss
 // and the replacement of its nodes? Every step uses the command alone. A producer and a consumer group run throughout:
 // they must get no error, and consume every acknowledged record.
 //
@@ -11,7 +11,7 @@ import { freePorts } from '../kit/ports.ts'
 import { Operator } from './grow/operator.ts'
 import { secondsSince } from './lib/parts.ts'
 import { createTopic } from './lib/records.ts'
-import { installRelease, RELEASES } from './lib/releases.ts'
+import { installRelease, LAST_RELEASE } from './lib/releases.ts'
 import { verify } from './lib/verify.ts'
 
 /** All nodes that ever take part. */
@@ -38,7 +38,7 @@ await verify('grow', {}, async ({ small }, report) => {
   const operator = new Operator(IDS.map(addressOf).join(), report)
 
   const settings = { 'node.id': 1, listeners: `PLAINTEXT://${addressOf(1)}` }
-  const single = await startBroker({ directory: dataOf(1), settings, release: installRelease(RELEASES[0].commit) })
+  const single = await startBroker({ directory: dataOf(1), settings, release: installRelease(LAST_RELEASE.commit) })
   const client = await Client.connect(single.port)
   await createTopic(client, 'orders', 6)
   for (let i = 0; i < (small ? 1 : 50); i++) await createTopic(client, `idle-${i}`, 6)

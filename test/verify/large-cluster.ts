@@ -23,7 +23,7 @@ import { seededFractions } from '../kit/random.ts'
 import type { Producer } from './failover/producer.ts'
 import { RECOVERY_MS_MAX, World } from './failover/world.ts'
 import { leadersBy, untilInSync, waitFor } from './lib/cluster-admin.ts'
-import { installRelease, RELEASES } from './lib/releases.ts'
+import { installRelease, LAST_RELEASE } from './lib/releases.ts'
 import { type Report, SEED_OPTION, verify } from './lib/verify.ts'
 
 const CONTROLLERS = 3
@@ -57,9 +57,7 @@ await verify('large-cluster', options, async ({ small, seed, ...flags }, report)
   const brokers = small ? 5 : Number(flags.brokers)
 
   // The few faults of a small run would say nothing about the longest waits.
-  const before = small
-    ? null
-    : await play('three nodes of the last release', 3, installRelease(RELEASES.at(-1)!.commit))
+  const before = small ? null : await play('three nodes of the last release', 3, installRelease(LAST_RELEASE.commit))
   const waits = await play(`${brokers} brokers`, brokers)
   for (const [fault, beforeMs] of before ?? []) {
     const ms = waits.get(fault)!

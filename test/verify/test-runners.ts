@@ -13,7 +13,7 @@ import { CONFLUENT_VERSION } from '../../scripts/clients/lib/librdkafka.ts'
 import { npmPackages } from '../../scripts/clients/lib/node-programs.ts'
 import { cached } from '../kit/cache.ts'
 import { run, runToEnd } from '../kit/run.ts'
-import { installRelease, RELEASES } from './lib/releases.ts'
+import { installRelease, LAST_RELEASE } from './lib/releases.ts'
 import { ROOT, verify } from './lib/verify.ts'
 
 const IMPORTS = `import * as millrace from 'millrace'
@@ -114,7 +114,7 @@ async function startClusters(project: string, count: number) {
 function createReleaseProject(directory: string): string {
   const project = join(directory, 'release')
   mkdirSync(join(project, 'node_modules'), { recursive: true })
-  symlinkSync(installRelease(RELEASES.at(-1)!.commit), join(project, 'node_modules/millrace'))
+  symlinkSync(installRelease(LAST_RELEASE.commit), join(project, 'node_modules/millrace'))
   cpSync(join(directory, 'fifty-clusters.mjs'), join(project, 'fifty-clusters.mjs'))
   return project
 }

@@ -52,7 +52,6 @@ export interface HandleTrace {
   readonly error?: unknown
 }
 
-// Node's typings have swapped the two parameters in later versions, so both are the same here.
 /** @internal */
 export const sendChannel: TracingChannel<SendTrace, SendTrace> = tracingChannel('millrace:send')
 /** @internal */

@@ -49,6 +49,6 @@ export function validateStoredSetting(key: string, text: string, inFile: string 
 }
 
 /** A limit of 0 keeps clients out, so it works as an access list. */
-export function blocksClients(key: string, text: string): boolean {
+function blocksClients(key: string, text: string): boolean {
   return isConnectionLimit(withoutListener(key)) && /(^|:)\s*\+?0+\s*(,|$)/.test(text)
 }

@@ -93,5 +93,3 @@ export const RECOVERED = 0
 
 /** With this body of ApiVersions, millrace names itself as a client of another node. */
 export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '2', clusterId: null, nodeId: -1 }
-/** A client with this name and version takes the source of each config as DescribeConfigs gives it. */
-export const SOFTWARE_THAT_TRUSTS_SOURCES = 'millrace 1'

@@ -13,8 +13,7 @@ export function principalOf(certificate: Uint8Array | null, rules: string): stri
   try {
     const subject = formatName(subjectOf(certificate))
     if (subject.length > SUBJECT_CHARACTERS_MAX) return null
-    if (!parsedRules.has(rules)) parsedRules.set(rules, parsePrincipalRules(rules))
-    for (const rule of parsedRules.get(rules)!) {
+    for (const rule of parsedRules.getOrInsertComputed(rules, () => parsePrincipalRules(rules))) {
       const name = rule(subject)
       if (name !== null) return `User:${name}`
     }

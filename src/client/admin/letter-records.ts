@@ -29,7 +29,7 @@ export interface CopyTrust {
   readonly isOpen: boolean
 }
 
-/** Resolves to those of the letters that a broker of this cluster has written. Without `sealedLetters` it is none. */
+/** Resolves to those of the letters that a broker of this cluster has written. Through Apache Kafka it is none. */
 export async function sealedAmong(broker: Client, letters: readonly FetchedRecord[]): Promise<Set<FetchedRecord>> {
   const sealed = new Set<FetchedRecord>()
   const claiming = letters.filter((letter) => letterText(letter, 'seal') !== '')

@@ -7,7 +7,7 @@ import type { Client } from '../client.ts'
 import { callBroker } from './private-calls.ts'
 
 /**
- * Resolves to the names on which the user lacks the operation. A broker without `rightsQueries` names none, so the
+ * Resolves to the names on which the user lacks the operation. A broker of Apache Kafka names none, so the
  * request itself may still be denied.
  */
 export async function deniedAmong(

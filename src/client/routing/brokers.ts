@@ -204,8 +204,7 @@ export class Brokers {
         fail(each, leader === undefined ? ErrorCode.UnknownTopicOrPartition : ErrorCode.LeaderNotAvailable)
       } else if (!found.has(nameOf(each))) {
         fail(each, ErrorCode.LeaderNotAvailable)
-        if (!byLeader.has(leader)) byLeader.set(leader, [])
-        byLeader.get(leader)!.push(each)
+        byLeader.getOrInsert(leader, []).push(each)
       }
     }
     const calls = Array.from(byLeader, async ([leader, partitions]) => {

@@ -17,8 +17,8 @@ interface FailedPeer {
 }
 
 /**
- * A broker that no peer is going to try counts as reached, so that a single broker, or one among brokers without
- * `moveReports`, can still get replicas. `isAccountedFor` says whether a peer has reported, or is not expected to.
+ * A broker that no peer is going to try counts as reached, so that a single broker, or one among brokers of Apache
+ * Kafka, can still get replicas. `isAccountedFor` says whether a peer has reported, or is not expected to.
  */
 export function reachOf(
   { brokers, image }: Plan,
@@ -36,7 +36,7 @@ export function reachOf(
   for (const { id } of peers) {
     const report = reports.get(id)
     if (report?.reachedBrokers === undefined) {
-      // The peer has not reported yet, or it tries nobody, because it lacks `moveReports` or its balancer is off.
+      // The peer has not reported yet, or it tries nobody, because it is Apache Kafka or its balancer is off.
       isResultPending ||= !isAccountedFor(id)
     } else if (report.toOffset < registeredOffset) {
       // The report is older than the broker's registration, so it is about an earlier process.

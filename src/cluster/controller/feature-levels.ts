@@ -1,5 +1,7 @@
 // Lists the features and the levels that millrace supports (KIP-584). Pure.
+
 import { ELR_FEATURE } from '../../base/model/ids.ts'
+import { GENERATION } from '../../base/model/peers.ts'
 
 export interface SupportedFeature {
   readonly name: string
@@ -66,4 +68,13 @@ export function validateFeatureLevels(features: ReadonlyMap<string, number>): st
     }
   }
   return null
+}
+
+/** Returns the features of this release, as a node's registration names them. */
+export function featureRanges() {
+  return [...registeredFeatures, GENERATION].map(({ name, minVersion, maxVersion }) => ({
+    name,
+    minSupportedVersion: minVersion,
+    maxSupportedVersion: maxVersion,
+  }))
 }

@@ -5,6 +5,7 @@
 
 import { isReserved } from '../../base/model/directory-ids.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { type RegisteredRanges, whyTooOld } from '../../base/model/peers.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
 import { leaseEnd } from '../metadata/leader-leases.ts'
@@ -120,11 +121,18 @@ function validateRegistration(
     return { code: ErrorCode.BrokerIdNotRegistered, message }
   }
   return (
+    validateRelease(brokerId, registration.features) ??
     refusalBy(state, (rules) => rules.validateBroker?.(state.image, registration)) ??
     validateUnprotectingBroker(state.image, registration.features) ??
     validateDirectories(state, registration) ??
     validateFeatures(state, registration)
   )
+}
+
+/** Only a node that registers is judged. The stored registrations of old data keep no node from starting. */
+function validateRelease(nodeId: number, features: RegisteredRanges): ApiError | null {
+  const message = whyTooOld(nodeId, features)
+  return message === null ? null : { code: ErrorCode.UnsupportedVersion, message }
 }
 
 function validateDirectories({ image }: ControllerState, { brokerId, logDirs }: Registration): ApiError | null {
@@ -193,6 +201,8 @@ export function registerController(
   _state: ControllerState,
   { controllerId, incarnationId, listeners, features }: CommandOf<'register-controller'>,
 ): Outcome<ResultOf<'register-controller'>> {
+  const error = validateRelease(controllerId, features)
+  if (error !== null) return { records: [], result: { error } }
   const record: MetadataRecord = {
     type: 'RegisterControllerRecord',
     controllerId,

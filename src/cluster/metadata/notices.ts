@@ -28,8 +28,7 @@ export function metadataNotices({ security, configs }: MetadataImage): string[] 
       const part = unknownPartOf(type, resource, name, value)
       if (part === null) continue
       const text = `this release does not know the ${part} of the ${RESOURCE_KINDS[type] ?? `type ${type}`} config ${name}`
-      if (!resources.has(text)) resources.set(text, [])
-      resources.get(text)!.push(resource || 'all brokers')
+      resources.getOrInsert(text, []).push(resource || 'all brokers')
     }
   }
   const ofAcls = Array.from(security.acls.warnings, ([acl, warning]) => `the ACL "${formatAcl(acl)}" ${warning}`)

@@ -103,7 +103,7 @@ export class QuorumDriver {
   #running: Promise<void> = Promise.resolve()
   #failure: Error | null = null
   #isStopped = false
-  #announceFailure: (error: Error) => void = () => undefined
+  readonly #firstFailure = Promise.withResolvers<Error>()
 
   private constructor(
     options: QuorumDriverOptions,
@@ -116,9 +116,7 @@ export class QuorumDriver {
     this.#machine = machine
     this.#addresses = new VoterAddresses(env.clock, (voter) => this.#probe(voter))
     this.#encoder = new MetadataEncoder(crc32c)
-    this.failed = new Promise((resolve) => {
-      this.#announceFailure = resolve
-    })
+    this.failed = this.#firstFailure.promise
     this.#store = new QuorumStore(
       {
         env,
@@ -553,7 +551,7 @@ export class QuorumDriver {
     if (this.#failure !== null) return
     this.#failure = error
     this.#stop(error)
-    this.#announceFailure(error)
+    this.#firstFailure.resolve(error)
   }
 
   #stop(reason: Error): void {

@@ -20,8 +20,7 @@ export const REJECTED = Number.MAX_SAFE_INTEGER
 
 /**
  * This is added to a retry time that a member has chosen. No config shortens such a wait, and at the same delivery
- * count it wins the merge against a group's backoff, which can only have come before it. A leader without `jobWaits`
- * takes it for the group's backoff.
+ * count it wins the merge against a group's backoff, which can only have come before it.
  */
 export const CHOSEN = 2 ** 52
 

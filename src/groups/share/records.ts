@@ -30,7 +30,7 @@ export interface LoadedState {
   readonly startOffset: number
   /** The share partition uses them up. */
   readonly batches: StateBatches
-  /** The coordinator has `shareState`: it stores retry times, and any number of ranges. */
+  /** The coordinator is millrace: it stores retry times, and any number of ranges. */
   readonly isExtended: boolean
 }
 
@@ -53,7 +53,7 @@ export class Records {
   deliveredCount = 0
   /** The number of offsets that have left the log before they were settled. */
   lostCount = 0
-  /** Members make records wait: by a release with a delay, or without `jobWaits` by renewing their locks. */
+  /** Members make records wait, by a release with a delay. */
   hasMemberBackoff = false
   /** This is the longest delay that any record had left when it entered the window, or was released with. */
   longestDelayMs = 0

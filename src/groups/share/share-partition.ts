@@ -169,8 +169,7 @@ export class SharePartition {
       return
     }
     let hasChanged = false
-    for (const { firstOffset, lastOffset, acknowledgeTypes: types, isUnattempted, failure, delayMs = 0 } of batches) {
-      if (typeof failure === 'string' && types[0] === AcknowledgeType.Renew) this.#records.hasMemberBackoff = true
+    for (const { firstOffset, lastOffset, acknowledgeTypes: types, isUnattempted, delayMs = 0 } of batches) {
       for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
         const slot = window.slotFrom(offset)
         const type = types[types.length === 1 ? 0 : offset - firstOffset]!

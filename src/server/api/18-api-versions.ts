@@ -7,8 +7,8 @@
 //
 // The response header is never flexible (see responseHeaderVersion), so that a client can read it in any version.
 
-import { handshakeTags } from '../../base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { HANDSHAKE_TAGS } from '../../base/model/peers.ts'
 import type { Unthrottled } from '../../base/wire/codec.ts'
 import {
   type ApiVersionsRequest,
@@ -33,8 +33,7 @@ export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) =
   const error = validateTarget(request, context)
   if (error !== ErrorCode.None) return emptyResponse(error)
   const response = apiVersionsResponse(apiVersion, advertisedApis, featuresOf(image, context.kraftVersion()))
-  if (request.clientSoftwareName !== 'millrace') return response
-  return { ...response, ...handshakeTags(context.requestPolicies.some((policy) => policy.judgesConditions)) }
+  return request.clientSoftwareName === 'millrace' ? { ...response, ...HANDSHAKE_TAGS } : response
 })
 
 /** A controller has no image while it starts. */
@@ -107,8 +106,6 @@ export function emptyResponse(errorCode: ErrorCode): Unthrottled<ApiVersionsResp
     finalizedFeaturesEpoch: -1,
     finalizedFeatures: [],
     zkMigrationReady: false,
-    conditionalAppend: false,
-    unattemptedRelease: false,
     judgesConditions: false,
   }
 }

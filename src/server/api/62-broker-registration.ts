@@ -18,7 +18,7 @@ export const brokerRegistration = defineControlApi(
     const result = await context.submit('register-broker', { ...request, endPoints: listeners, previousBrokerEpoch })
     // The response has no message, and a retry does not help a broker whose software is refused.
     if (result.error?.code === ErrorCode.UnsupportedVersion)
-      context.warn(`broker ${request.brokerId} cannot register: ${result.error.message}`)
+      context.warnOnce(`broker ${request.brokerId} cannot register: ${result.error.message}`)
     if (result.error !== null) return errorResponse(result.error)
     return { errorCode: ErrorCode.None, brokerEpoch: result.brokerEpoch }
   },

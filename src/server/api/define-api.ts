@@ -130,8 +130,6 @@ export interface MarkerRequest {
 
 export interface ControlContext extends RequestContext {
   readonly image: MetadataImage
-  /** It is absent for a request that has come through another node. */
-  readonly clientSoftware?: string | undefined
   readonly clusterId: string
   submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>>
   newUuid(): Uuid
@@ -205,6 +203,8 @@ export interface ControlContext extends RequestContext {
   readonly forwardRest?: ((rest: Omit<BareRequest, 'caller'>) => Promise<Uint8Array>) | undefined
   /** Logs a warning, within the limit on lines that clients cause. */
   warn(message: string): void
+  /** Logs the same warning only once an hour, for a request that its sender retries without end. */
+  warnOnce(message: string): void
   /**
    * Serves a client's request that another broker has forwarded. Resolves to the response body, or to the error of the
    * envelope.

@@ -34,8 +34,6 @@ export interface BareRequest {
   readonly apiKey: number
   readonly apiVersion: number
   readonly caller: Caller
-  /** The name and the version that a client of this broker has given. */
-  readonly clientSoftware?: string | undefined
   readonly body: Uint8Array
 }
 
@@ -132,7 +130,7 @@ function writeProof(writer: Writer, { logouts, credential }: Proof): void {
   writer.writeRaw(bytes)
 }
 
-/** A broker without `logout` sends no tag. */
+/** A broker of Apache Kafka sends no tag. */
 function readProof(reader: Reader): Pick<Caller, 'proof'> {
   if (reader.remaining === 0 || reader.readTagCount() === 0 || reader.readUnsignedVarint() !== PROOF_TAG) return {}
   reader.readTagEnd()

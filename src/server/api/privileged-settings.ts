@@ -4,7 +4,7 @@
 // all rights. A node's own certificate decides nobody's identity, so its renewal needs no more than AlterConfigs. The
 // states of a broker do what reassignments and UnregisterBroker do, so they need the same right as those.
 //
-// A broker checks this before it forwards a request, because a controller without `privilegedSettings` does not.
+// A broker checks this before it forwards a request, because a controller of Apache Kafka does not.
 import { brokerStates } from '../../base/config/balance-definitions.ts'
 import { withoutListener } from '../../base/config/given.ts'
 import { Operation } from '../../base/model/acl.ts'

@@ -8,8 +8,6 @@ import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 export interface RequestPolicy {
   /** Returns what the client is told of a batch that has got this error, or null if the error is not the policy's. */
   explain?(error: number, batch: RefusedBatch): Explanation | null
-  /** Clients are told that they may send batches with a condition. The feature needs `FeatureHooks.judge` for that. */
-  readonly judgesConditions?: boolean
   /** The negative timestamps of ListOffsets that `listOffset` serves, each with the first version that may have it. */
   readonly offsetMarks?: ReadonlyMap<number, number>
   /** Sees each partition of a ListOffsets that this broker can serve. After null it is served as usual. */

@@ -28,7 +28,7 @@ function reasonOf(configs: Configs, { features }: ForwardingContext): string | n
   return features.flatMap((feature) => feature.whyReserved?.(byName) ?? [])[0] ?? null
 }
 
-/** A broker checks this before it forwards, because a controller without `deletionProtection` names no cause. */
+/** A broker checks this before it forwards, because a controller of Apache Kafka names no cause. */
 export function validateForwardedProtection(configs: Configs, { image, quorum }: ForwardingContext): ApiError | null {
   return validateAwareNodes(image, () => quorum().voters.map(({ id }) => id), configs)
 }

@@ -1,10 +1,9 @@
 // Builds the contents of BrokerRegistration and ControllerRegistration requests.
 import type { Settings } from '../../base/config/settings.ts'
-import { GENERATION } from '../../base/model/capabilities/peer.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
 import { SECURITY_PROTOCOLS } from '../../base/model/protocol-values.ts'
 import type { BrokerRegistrationRequest } from '../../base/wire/generated/62-broker-registration.ts'
-import { registeredFeatures } from '../../cluster/controller/feature-levels.ts'
+import { featureRanges } from '../../cluster/controller/feature-levels.ts'
 import type { LastRun } from '../../storage/shard-storage/recovery/last-run.ts'
 import { CONTROL_FEATURES } from './features.ts'
 import { advertisedOf, type BoundListener } from './listeners.ts'
@@ -51,14 +50,5 @@ export function registeredListeners(
     securityProtocol: SECURITY_PROTOCOLS.indexOf(
       settings['listener.security.protocol.map'][listener.name] ?? 'PLAINTEXT',
     ),
-  }))
-}
-
-/** The features of this release, as a controller's registration names them. */
-export function featureRanges(): Registration['features'] {
-  return [...registeredFeatures, GENERATION].map(({ name, minVersion, maxVersion }) => ({
-    name,
-    minSupportedVersion: minVersion,
-    maxSupportedVersion: maxVersion,
   }))
 }

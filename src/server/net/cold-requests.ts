@@ -76,12 +76,11 @@ export class ShardRequests implements ColdRequests {
     return (writer) => api.writeResponse(writer, apiVersion, response)
   }
 
-  async #forward({ apiKey, apiVersion, caller, connection, call }: ColdRequest, reader: Reader): Promise<WriteBody> {
+  async #forward({ apiKey, apiVersion, caller, call }: ColdRequest, reader: Reader): Promise<WriteBody> {
     const request = {
       apiKey,
       apiVersion,
       caller,
-      clientSoftware: connection.clientSoftware,
       body: reader.bytes.slice(reader.position, reader.end),
     }
     const { body, decodeError } = await this.#control.handleRequest(request)

@@ -60,7 +60,7 @@ export class SchemasTopic {
    * The producer id stands for `end`, so the leader appends only the first batch that was decided there. It takes the
    * others for retries:
    * they may even be acknowledged, and only reading back tells which has won. `expectedOffset` cannot take its place,
-   * because the leader, or another writer, may lack `conditionalAppend`.
+   * because the leader, or another writer, may be Apache Kafka's.
    */
   async appendAt(end: number, records: readonly StoredRecord[]): Promise<void> {
     const plain = batchOf(records, { producerId: FIRST_PRODUCER_ID + end, producerEpoch: 0, baseSequence: 0 })

@@ -1,11 +1,11 @@
-// Reads the separate files in which earlier releases described their runs, and keeps the one that they need.
+// Reads the separate files in which earlier releases described their runs.
 //
 //   millrace.last-run, millrace.incarnations   each had a part of today's record (run-state.ts)
 //   millrace.run                               the number of starts. Every start of such a release writes it first
 //   millrace.clean-stop                        the broker epoch of a clean shutdown that left records in the journals
 //   millrace.needed-run                        the needed run
 //
-// The last is still written, for a downgrade after a kill. It also stands in when both files of the record are damaged.
+// The last is still written, because it stands in when both files of the record are damaged.
 import { checkedJson, parseCheckedJson } from '../../base/lib/checked-json.ts'
 import type { Disk } from '../../base/lib/env.ts'
 import { isPresent, readSpareFile, replaceSmallFile } from '../../base/lib/files.ts'

@@ -1,7 +1,7 @@
 // All that a log directory knows about the runs of its node, as one record with a checksum and a copy.
 //
-// The two files have the same bytes. Their names and members are those that earlier releases look for, so these can
-// still open the directory, and each takes the members that it knows. earlier-markers.ts reads what they leave.
+// The two files have the same bytes. Earlier releases wrote separate parts of the record under the same two names,
+// which earlier-markers.ts reads.
 //
 // Thread: control changes the record, one change at a time. Shards read it while they recover.
 // Invariant: nothing relies on a change until both files have it. So after a crash either file may be believed.

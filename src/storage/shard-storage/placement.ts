@@ -146,8 +146,7 @@ export class Placement {
     if (directory + this.#directories >= this.#shardsMax) return false
     const [newer] = this.#vacated
     for (const key of vacatedKeys(directory, topic.name)) {
-      if (!newer.has(key)) newer.set(key, [])
-      newer.get(key)![partition] = shard
+      newer.getOrInsert(key, [])[partition] = shard
     }
     return true
   }

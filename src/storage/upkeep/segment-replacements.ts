@@ -60,10 +60,8 @@ export class SegmentReplacements {
     const { directory } = log.identity
     await commitSwap(disk, directory, change)
     const segment = replacementOf(log.identity, change)
-    let arrived = (): void => undefined
-    segment.arrival = new Promise((resolve) => {
-      arrived = resolve
-    })
+    const { promise: arrival, resolve: arrived } = Promise.withResolvers<void>()
+    segment.arrival = arrival
     log.replaceSegments(replaced, segment)
     for (const each of replaced) {
       await drainer.forgetSegment(each)

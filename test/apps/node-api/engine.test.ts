@@ -15,7 +15,7 @@ test('code for a cluster of three runs on the engine, also after its topic has g
   const log: Log = engine
   const orders = await log.topic('replicated', { partitions: 1, replicas: 3 })
   await log.admin.addPartitions('replicated', 2)
-  await log.admin.growTopic('replicated', 3)
+  await log.admin.addPartitions('replicated', 3)
   const { acknowledged } = log.stats()
   expect(await orders.send({ value: 'a' }, { partition: 2 })).toMatchObject({ partition: 2, offset: 0 })
   expect(log.stats().acknowledged).toBe(acknowledged + 1)
@@ -42,7 +42,9 @@ test('an engine on a disk says once that it keeps one copy, and refuses the call
   await own.topic('orders', { replicas: 3 })
   expect(notices).toEqual(['orders has one copy, not 3: an engine does not replicate'])
   // @ts-expect-error The type lacks the call.
-  await expect(own.admin.growTopicInOrder('orders', { times: 2 })).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
+  await expect(own.admin.addPartitionsInOrder('orders', { times: 2 })).rejects.toMatchObject({
+    code: 'ERR_UNSUPPORTED',
+  })
   await own.close()
   await expect(own.admin.listTopics()).rejects.toMatchObject({ code: 'ERR_ENGINE_CLOSED' })
   await removeDirectory(dir)

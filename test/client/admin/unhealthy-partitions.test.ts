@@ -21,7 +21,7 @@ function clientOf(requested: string[][]): Client {
     const configs = [{ name: 'min.insync.replicas', value: '2' }]
     return { results: resources.map(({ resourceName }) => ({ resourceName, configs })) }
   }
-  return { request, supports: () => false } as unknown as Client
+  return { request, isMillrace: false } as unknown as Client
 }
 
 test('unhealthy partitions are listed with the worst first, and healthy ones are left out', async () => {

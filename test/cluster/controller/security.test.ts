@@ -292,7 +292,7 @@ test('a request for a token does not overtake the change of a password or a logo
   run('decide', (state) => logOut(state, new Set(['User:alice'])))
   expect(image.security.tokens.size).toBe(0)
   expect([codeWith(id, 0), codeWith(id, 1)]).toEqual([ErrorCode.DelegationTokenRequestNotAllowed, ErrorCode.None])
-  // An earlier release does not say how old the connection is.
+  // Apache Kafka does not say how old the connection is.
   expect(run('create-token', { token: hers }).result).toBe(ErrorCode.DelegationTokenRequestNotAllowed)
 })
 

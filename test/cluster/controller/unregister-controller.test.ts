@@ -6,9 +6,9 @@ import { loadSnapshot } from '../../../src/cluster/metadata/snapshot-difference.
 import { uuid } from '../metadata/records.ts'
 import { ClusterPlay } from './cluster-play.ts'
 
-test('a removed controller of an earlier release blocks no upgrade, and is unregistered at level 33', () => {
+test('a removed controller of an older Apache Kafka blocks no upgrade, and is unregistered at level 33', () => {
   const play = new ClusterPlay()
-  const features = [{ name: 'metadata.version', minSupportedVersion: 25, maxSupportedVersion: 30 }]
+  const features = [{ name: 'metadata.version', minSupportedVersion: 7, maxSupportedVersion: 30 }]
   play.do('register-controller', {
     controllerId: 101,
     incarnationId: uuid(3),

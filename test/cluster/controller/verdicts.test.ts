@@ -2,10 +2,10 @@
 
 import { describe, expect, test } from 'vitest'
 import { HOUR_MS } from '../../../src/base/lib/units.ts'
-import { GENERATION } from '../../../src/base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NO_MAJORITY } from '../../../src/base/model/health/verdicts.ts'
 import { DirectoryChoice } from '../../../src/cluster/controller/directory-choice.ts'
+import { featureRanges } from '../../../src/cluster/controller/feature-levels.ts'
 import { currentVerdicts, verdictsOf } from '../../../src/cluster/metadata/health/verdicts.ts'
 import { partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { ClusterPlay } from './cluster-play.ts'
@@ -33,20 +33,12 @@ class Day extends ClusterPlay {
   readonly responses = new Map<number, { time?: { majorityMs: number }; leaseResponses?: { isRecalled: boolean }[] }>()
   #sequence = 0
 
-  constructor(ids = [1, 2, 3], { nodeId = 1, earlierId = -1 } = {}) {
+  constructor(ids = [1, 2, 3], { nodeId = 1, kafkaId = -1 } = {}) {
     super({ nodeId, inSyncMinDefault: 2 })
     this.ids = ids
     for (const id of ids) {
-      this.register(id)
-      const generation = { name: GENERATION.name, minSupportedVersion: 0, maxSupportedVersion: GENERATION.maxVersion }
-      const features = this.committed.brokers
-        .get(id)!
-        .features.map((each) => (each.name === 'metadata.version' ? { ...each, minSupportedVersion: 25 } : each))
-      this.register(id, {
-        incarnationId: uuid(id),
-        features: id === earlierId ? features : [...features, generation],
-        logDirs: [firstOf(id), secondOf(id)],
-      })
+      const features = id === kafkaId ? {} : { features: featureRanges() }
+      this.register(id, { ...features, incarnationId: uuid(id), logDirs: [firstOf(id), secondOf(id)] })
       this.beat(id)
     }
     const partition = { replicas: ids, isr: ids, leader: 1, directories: ids.map(firstOf) }
@@ -197,8 +189,8 @@ describe('clocks', () => {
     expect(day.responses.get(1)!.time!.majorityMs).toBe(NO_MAJORITY)
   })
 
-  test('a verdict is not shown while a controller of an earlier release is active, which would never end it', () => {
-    const day = new Day([1, 2, 3, 4], { earlierId: 4 })
+  test('a verdict is not shown while a controller of Apache Kafka is active, which would never end it', () => {
+    const day = new Day([1, 2, 3, 4], { kafkaId: 4 })
     day.offsetsMs.set(2, MONTH_MS)
     day.rounds(4, [1, 2, 3])
     expect([-1, 4].map((activeId) => currentVerdicts(day.committed, activeId).size)).toEqual([1, 0])
@@ -254,8 +246,8 @@ describe('a full log directory', () => {
     expect([day.leaders, isRecalled()]).toEqual([[2, 1, 2], false])
   })
 
-  test('is left to its broker while another one has an earlier release', () => {
-    const day = new Day([1, 2, 3], { earlierId: 3 })
+  test('is left to its broker while another one runs Apache Kafka', () => {
+    const day = new Day([1, 2, 3], { kafkaId: 3 })
     day.full.set(1, [firstOf(1)])
     day.rounds(1)
     expect(day.isrs).toEqual(Array(3).fill('1,2,3'))

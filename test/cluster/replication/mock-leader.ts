@@ -160,8 +160,6 @@ export class MockLeader {
         throttleTimeMs: 0,
         ...features,
         zkMigrationReady: false,
-        conditionalAppend: false,
-        unattemptedRelease: false,
         judgesConditions: false,
       }
       send((writer) => writeApiVersionsResponse(writer, version, response))

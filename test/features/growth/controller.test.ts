@@ -1,7 +1,6 @@
 // What the controller decides about a topic that grows with its keys in order.
 import { expect, test } from 'vitest'
-import { GENERATION } from '../../../src/base/model/capabilities/peer.ts'
-import { registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
+import { featureRanges } from '../../../src/cluster/controller/feature-levels.ts'
 import { alterGrowth } from '../../../src/features/growth/controller/alter-growth.ts'
 import { reportCuts } from '../../../src/features/growth/controller/cuts.ts'
 import { growTopic } from '../../../src/features/growth/controller/grow-topic.ts'
@@ -14,14 +13,12 @@ import { ClusterPlay } from '../../cluster/controller/cluster-play.ts'
 import { configRecord, hiddenConfigs, uuid } from '../../cluster/metadata/records.ts'
 
 const TOPIC_ID = uuid(1)
-const rangesOf = (features: typeof registeredFeatures) =>
-  features.map(({ name, minVersion, maxVersion }) => ({
-    name,
-    minSupportedVersion: minVersion,
-    maxSupportedVersion: maxVersion,
-  }))
-const CURRENT = { features: rangesOf([...registeredFeatures, GENERATION]) }
-const EARLIER = { features: rangesOf(registeredFeatures) }
+const CURRENT = { features: featureRanges() }
+const KAFKA = {
+  features: featureRanges().map((each) =>
+    each.name === 'metadata.version' ? { ...each, minSupportedVersion: 7 } : each,
+  ),
+}
 
 class GrowthPlay extends ClusterPlay {
   constructor() {
@@ -122,10 +119,6 @@ test('a repeated command changes nothing, and the next growth waits for the cuts
 })
 
 test('a growth is refused where the order could not be kept', () => {
-  const withEarlier = new GrowthPlay()
-  withEarlier.register(4, EARLIER)
-  expect(withEarlier.grow(1, 2)).toMatch(/Broker 4 runs a release of millrace before/)
-
   const withKafka = new GrowthPlay()
   withKafka.register(4)
   expect(withKafka.grow(1, 2)).toMatch(/Broker 4 runs Apache Kafka/)
@@ -194,13 +187,12 @@ test('a cut is spent when all replicas have dropped the keys within one partitio
 
 test('a broker that keeps no order cannot join until the cuts are spent', () => {
   const play = new GrowthPlay().growToCut(7)
-  expect(play.register(4, EARLIER).error?.message).toMatch(/would not keep the keys of t1 in order/)
+  expect(play.register(4, KAFKA).error?.message).toMatch(/would not keep the keys of t1 in order/)
   play.report(SPENT)
-  expect(play.register(4, EARLIER).error).toBeNull()
+  expect(play.register(4, KAFKA).error).toBeNull()
 })
 
-test('release 0.4.0 allows a growth, but shares no cluster with a protection from deletion', () => {
-  const previous = { features: rangesOf([...registeredFeatures, { ...GENERATION, maxVersion: 1 }]) }
+test('Apache Kafka shares no cluster with a protection from deletion', () => {
   const play = new GrowthPlay()
   const protect = (value: string) => {
     const topics = [
@@ -209,20 +201,16 @@ test('release 0.4.0 allows a growth, but shares no cluster with a protection fro
     return play.do('alter-topic-configs', { topics, isWhole: false, validateOnly: false }).result[0]!.error?.message
   }
   expect(protect('true')).toBeUndefined()
-  expect(play.register(4, previous).error?.message).toMatch(
+  expect(play.register(4, KAFKA).error?.message).toMatch(
     /would ignore millrace.deletion.protected=true of the topic t1/,
   )
   expect(protect('false')).toBeUndefined()
-  expect(play.register(4, previous).error).toBeNull()
-  expect(protect('true')).toMatch(/^Node 4 runs a release of millrace before 0.5.0/)
-  expect(play.grow(1, 2, { validateOnly: true })).toBeNull()
+  expect(play.register(4, KAFKA).error).toBeNull()
+  expect(protect('true')).toMatch(/^Node 4 runs Apache Kafka/)
 
   play.do('unregister-broker', { brokerId: 4 })
-  play.register(5)
-  expect(protect('true')).toMatch(/^Node 5 runs Apache Kafka/)
-  play.do('unregister-broker', { brokerId: 5 })
   const controller = { controllerId: 6, incarnationId: uuid(6), listeners: [], zkMigrationReady: false }
-  play.do('register-controller', { ...controller, ...previous })
+  play.do('register-controller', { ...controller, ...KAFKA })
   expect(protect('true')).toMatch(/^Node 6 runs/)
 })
 

@@ -20,7 +20,7 @@ function stagedMirror(report: Partial<PartitionReport> = {}, problems: string[] 
     sources: ['east'],
     topics: [{ name: 'orders', topicId: 'id', partitionCount: 1, state: { ...NEVER_MIRRORED, source: 'east' } }],
     partitions: [{ ...caughtUp, ...report } as PartitionReport],
-    passes: [{ source: 'east', linkVersion: 1, problems, notices: [], lastKnown }],
+    passes: [{ source: 'east', linkVersion: 1, problems, notices: [], lastKnown, checkedTopics: [] }],
     fetchedBytes: new Map([['east', 0]]),
   })
 }

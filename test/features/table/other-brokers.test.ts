@@ -1,16 +1,14 @@
 // A broker that cannot check a put still serves a table's reads, and its puts without a condition.
 import { expect, onTestFinished, test } from 'vitest'
 import { connect, QUICK_GROUPS } from '../../apps/node-api/package.ts'
-import { startBroker } from '../../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { WITH_KAFKA } from '../../kit/kafka.ts'
 import { startKafka } from '../../kit/kafka-process.ts'
-import { installRelease, releaseOf } from '../../verify/lib/releases.ts'
 import { all, openTransaction, valuesOf } from './tables.ts'
 
-async function testOn(start: (directory: string) => Promise<{ port: number; kill(): Promise<void> }>) {
+test('Apache Kafka', WITH_KAFKA, async () => {
   const directory = temporaryDirectory('table')
-  const broker = await start(`${directory}/data`)
+  const broker = await startKafka({ directory: `${directory}/data`, settings: QUICK_GROUPS })
   onTestFinished(() => broker.kill().then(() => removeDirectory(directory)))
   const log = await connect({ bootstrap: `127.0.0.1:${broker.port}` })
   onTestFinished(() => log.close())
@@ -27,11 +25,4 @@ async function testOn(start: (directory: string) => Promise<{ port: number; kill
   await again.refresh()
   expect(valuesOf(again)).toEqual({ a: 2, c: 9 })
   expect((await all(again.history('c'))).map(({ value }) => value)).toEqual([8, 9])
-}
-
-test('Apache Kafka', WITH_KAFKA, () => testOn((directory) => startKafka({ directory, settings: QUICK_GROUPS })))
-
-test('an earlier release', () =>
-  testOn((directory) =>
-    startBroker({ directory, settings: QUICK_GROUPS, release: installRelease(releaseOf('8896dcfe').commit) }),
-  ))
+})

@@ -6,7 +6,6 @@ import { GROUP_CONFIGS } from '../../../src/base/config/groups/group-configs.ts'
 import { replicationRates } from '../../../src/base/config/replication-rates.ts'
 import { topicConfigs } from '../../../src/base/config/topic-configs.ts'
 import { CONFIG_DELETE, CONFIG_SET } from '../../../src/base/model/protocol-values.ts'
-import { apiVersionsApi } from '../../../src/base/wire/generated/18-api-versions.ts'
 import type { DescribeConfigsResourceResult as Described } from '../../../src/base/wire/generated/32-describe-configs.ts'
 import { alterConfigsApi } from '../../../src/base/wire/generated/33-alter-configs.ts'
 import { describeStoredConfigs } from '../../../src/client/admin/stored-configs.ts'
@@ -166,19 +165,6 @@ test(`deleting what is described leaves only the protections (seed ${SEED})`, as
   }
   expect(unsetNames.filter((name) => name.endsWith('throttled.rate'))).toEqual([])
   expect(kept.size).toBeGreaterThan(8)
-})
-
-test('a client of an earlier release sees a protection as set, so that its backup has it', async () => {
-  const client = await startMillrace()
-  const topic: Resource = { resourceType: TOPIC, resourceName: 'orders' }
-  await createTopics(client, [{ name: 'orders', configs: { 'millrace.retention.hold.groups': 'billing' } }])
-  expect(setOn(topic, await describe(client, topic))).toEqual([])
-
-  const software = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1', clusterId: null, nodeId: -1 }
-  await client.request(apiVersionsApi, software)
-  expect(setOn(topic, await describe(client, topic))).toMatchObject([
-    { name: 'millrace.retention.hold.groups', value: 'billing', readOnly: false },
-  ])
 })
 
 test(`Apache Kafka takes a copy of what is described (seed ${SEED})`, WITH_KAFKA, async () => {

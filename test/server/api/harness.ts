@@ -8,6 +8,7 @@ import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-r
 import { Reader } from '../../../src/base/wire/reader.ts'
 import { Writer } from '../../../src/base/wire/writer.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
+import { featureRanges } from '../../../src/cluster/controller/feature-levels.ts'
 import { ProducerIdPool } from '../../../src/cluster/controller/producer-id-pool.ts'
 import type { ControllerSettings } from '../../../src/cluster/controller/state.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
@@ -24,7 +25,6 @@ import type {
 } from '../../../src/server/api/define-api.ts'
 import { Gate } from '../../../src/server/api/gate.ts'
 import { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
-import { featureRanges } from '../../../src/server/broker/registration.ts'
 import { callerNamed } from '../../base/model/callers.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
 import { crc32c } from '../../cluster/raft/crc32c.ts'
@@ -204,6 +204,7 @@ export async function controlContext(
     clockJumpMs: () => 0,
     logLevel: { current: 'info', set() {} },
     warn() {},
+    warnOnce() {},
     serveForwarded: async () => ErrorCode.UnsupportedVersion,
     ...change,
   }

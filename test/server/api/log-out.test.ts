@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { GENERATION } from '../../../src/base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { GENERATION } from '../../../src/base/model/peers.ts'
 import { METADATA_VERSION, VERSION_FEATURE } from '../../../src/cluster/controller/feature-levels.ts'
 import type { ControlContext } from '../../../src/server/api/define-api.ts'
 import { serveLogOut } from '../../../src/server/api/log-out.ts'

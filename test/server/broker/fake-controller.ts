@@ -69,8 +69,6 @@ function serve(socket: Socket, frame: Buffer, respond: Respond): void {
       finalizedFeaturesEpoch: -1,
       finalizedFeatures: [],
       zkMigrationReady: false,
-      conditionalAppend: false,
-      unattemptedRelease: false,
       judgesConditions: false,
     })
   } else if (respond(apiKey, reader, writer, apiVersion) === false) return

@@ -2,7 +2,7 @@
 // and 3.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { REPLICA_SYNCED, SYNCED, timestampOfLoss, timestampOfLossAge } from '../../../src/base/model/offset-marks.ts'
+import { REPLICA_SYNCED, timestampOfLossAge } from '../../../src/base/model/offset-marks.ts'
 import type { ListOffsetsRequest } from '../../../src/base/wire/generated/02-list-offsets.ts'
 import { PartitionSyncs, type PartitionSyncsOptions } from '../../../src/server/shard/transactions/partition-syncs.ts'
 import { brokerRecord, partitionChange, partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
@@ -73,14 +73,8 @@ test.each([
   expect(error).toBe(expected)
 })
 
-test('a leader of an earlier release gets that release’s request, and brokers that support neither count as fsynced', async () => {
-  const earlier =
-    (lossMs: number): Respond =>
-    (_, mark) =>
-      mark === SYNCED ? { timestamp: timestampOfLoss(lossMs) } : UNSUPPORTED
-  expect(await commit([1, 2], earlier(-1))).toEqual([ErrorCode.None, [1, 2, 1]])
-  expect((await commit([1, 2], earlier(WALL_MS)))[0]).toBe(ErrorCode.TransactionAbortable)
-  expect(await commit([1, 2], () => UNSUPPORTED)).toEqual([ErrorCode.None, [1, 2, 1]])
+test('the replicas of Apache Kafka, which rejects the request, count as fsynced', async () => {
+  expect(await commit([1, 2], () => UNSUPPORTED)).toEqual([ErrorCode.None, [1, 2]])
 })
 
 test('the only replica of a durable partition is asked if its broker may have restarted during the transaction', async () => {

@@ -7,7 +7,7 @@ import { FreedSpace } from '../../../src/cluster/balance/freed-space.ts'
 import type { Move } from '../../../src/cluster/balance/plan.ts'
 import { Planner, type Round, type Scope } from '../../../src/cluster/balance/planner.ts'
 import { runToEnd } from '../../../src/cluster/balance/steps.ts'
-import { registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
+import { featureRanges } from '../../../src/cluster/controller/feature-levels.ts'
 import { storedPause } from '../../../src/cluster/metadata/balance-pause.ts'
 import type { BalanceSettings } from '../../../src/cluster/metadata/balance-state.ts'
 import { holdsLease } from '../../../src/cluster/metadata/leader-leases.ts'
@@ -19,11 +19,7 @@ import { Random } from '../../kit/random.ts'
 export const MINUTE = 60_000
 export const GB = 1e9
 const DELETION_MS = MINUTE
-const FEATURES = registeredFeatures.map(({ name, minVersion, maxVersion }) => ({
-  name,
-  minSupportedVersion: minVersion,
-  maxSupportedVersion: maxVersion,
-}))
+const FEATURES = featureRanges()
 
 export class ModelPartition {
   sizeBytes = 0
@@ -351,7 +347,6 @@ export class ClusterModel {
       {
         brokerId,
         slowBroker: -1,
-        leaseClaims: [],
         loads: broker.reports.splice(0, broker.reports.length - this.delay).slice(-1),
       },
       nowMs,

@@ -4,12 +4,11 @@
 
 import { OffsetPromises } from '../../../src/base/lib/offset-promises.ts'
 import { isWithoutRoom, PatientDisk } from '../../../src/base/lib/patient-disk.ts'
-import { GENERATION } from '../../../src/base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NO_BROKER } from '../../../src/base/model/ids.ts'
 import { createLog } from '../../../src/base/observe/log.ts'
 import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/cluster/controller/commands.ts'
-import { registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
+import { featureRanges } from '../../../src/cluster/controller/feature-levels.ts'
 import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { ShardFeed } from '../../../src/cluster/metadata/shard-feed.ts'
 import type { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'
@@ -305,13 +304,7 @@ class BrokerProcess {
       brokerId: id,
       incarnationId: this.#incarnationId,
       endPoints: [{ name: 'PLAINTEXT', host: addressOf(id), port: 9092, securityProtocol: 0 }],
-      features: [...registeredFeatures, ...(this.#world.play === null ? [] : [GENERATION])].map(
-        ({ name, minVersion, maxVersion }) => ({
-          name,
-          minSupportedVersion: minVersion,
-          maxSupportedVersion: maxVersion,
-        }),
-      ),
+      features: featureRanges(),
       rack: null,
       logDirs: [directoryIdOf(id)],
     }

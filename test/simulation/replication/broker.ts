@@ -7,7 +7,7 @@ import type { Log } from '../../../src/base/observe/log.ts'
 import { fetchApi } from '../../../src/base/wire/generated/01-fetch.ts'
 import type { AlterPartitionRequest } from '../../../src/base/wire/generated/56-alter-partition.ts'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
-import { registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
+import { featureRanges } from '../../../src/cluster/controller/feature-levels.ts'
 import { type MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import type { IsrChange } from '../../../src/cluster/replication/isr-tracker.ts'
 import { type ControllerChannel, NoControllerError } from '../../../src/server/broker/control/controller-channel.ts'
@@ -439,9 +439,7 @@ export class Broker implements ShardHost {
       brokerId: this.id,
       incarnationId: this.incarnationId!,
       endPoints: [{ name: 'PLAINTEXT', host: 'broker', port: this.id, securityProtocol: 0 }],
-      features: registeredFeatures.map(({ name, minVersion, maxVersion }) => {
-        return { name, minSupportedVersion: minVersion, maxSupportedVersion: maxVersion }
-      }),
+      features: featureRanges(),
       rack: null,
       logDirs: [uuid(2000 + this.id)],
       clusterId: CLUSTER_ID,

@@ -1,4 +1,4 @@
-// The record of a directory's runs: its copy, and the files of earlier releases. `verify releases` runs those releases.
+// The record of a directory's runs: its copy, and the files of earlier releases. `verify releases` opens real ones.
 import { expect, test } from 'vitest'
 import { checkedJson } from '../../../src/base/lib/checked-json.ts'
 import { replaceSmallFile } from '../../../src/base/lib/files.ts'

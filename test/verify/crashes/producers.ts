@@ -38,6 +38,13 @@ export interface Topic {
   readonly keys?: number
 }
 
+export interface AcknowledgedBatch {
+  readonly partition: number
+  readonly baseOffset: number
+  readonly producer: number
+  readonly number: number
+}
+
 type Identity = Awaited<ReturnType<typeof initProducerId>>
 
 export class Producers implements Workload {
@@ -53,6 +60,11 @@ export class Producers implements Workload {
 
   get acknowledged(): number {
     return this.#sum('acknowledgedCount')
+  }
+
+  /** The value of each record of such a batch begins with `producer` and `number`. */
+  get acknowledgedBatches(): AcknowledgedBatch[] {
+    return this.#producers.flatMap((producer) => producer.acknowledgedBatches)
   }
 
   get claim(): string {
@@ -150,6 +162,10 @@ class Producer {
     this.topic = topic
     this.partition = partition
     this.#identity = identity
+  }
+
+  get acknowledgedBatches(): AcknowledgedBatch[] {
+    return this.#acknowledged.map((batch) => ({ ...batch, partition: this.partition, producer: this.id }))
   }
 
   /** Sends until the connection ends. */

@@ -7,7 +7,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { realEnv } from '../../../src/base/lib/real-env.ts'
 import { randomUuid } from '../../../src/base/model/uuid.ts'
-import { registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
+import { featureRanges } from '../../../src/cluster/controller/feature-levels.ts'
 import { CLUSTER_ID } from '../../kit/settings.ts'
 import { crc32c } from '../lib/records.ts'
 import { heapBytes, ThreadWatch } from '../lib/thread-probe.mjs'
@@ -51,9 +51,7 @@ const settings = {
     isUncleanElectionDefault: false,
   },
 }
-const features = registeredFeatures.map(({ name, minVersion, maxVersion }) => {
-  return { name, minSupportedVersion: minVersion, maxSupportedVersion: maxVersion }
-})
+const features = featureRanges()
 
 export async function measureController(table: Table): Promise<void> {
   const { topics, partitions, restarts } = table.size

@@ -39,7 +39,7 @@ export async function frameworks({ directory, check }: Report): Promise<void> {
     'one trace leads from a send into its handlers',
   )
   const order = 'nest-orders customer-7 a kettle'
-  for (const variant of ['own', 'deprecated']) {
+  for (const variant of ['own', 'kafkajs']) {
     await expectOutput(
       'nest.mjs',
       variant,
@@ -50,11 +50,11 @@ export async function frameworks({ directory, check }: Report): Promise<void> {
         refusal: 'no such count',
         priceCount: 5,
         bytes: '089601',
-        letters: variant === 'own' ? ['no such sensor', 'not wanted'] : [],
+        letters: ['no such sensor', 'not wanted'],
         members: [],
         lags: [0, 0, 0],
       },
-      `on the ${variant} transport, NestJS gets a failed event again, replies to requests, and commits when it closes`,
+      `with the ${variant} client, NestJS gets a failed event again, replies to requests, and commits when it closes`,
     )
   }
   const needed = Object.keys({ ...MANIFEST.dependencies, ...MANIFEST.peerDependencies })

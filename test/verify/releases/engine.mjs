@@ -1,4 +1,4 @@
-// A program that embeds the engine, for releases.ts. It prints a line for each partition.
+// A program that embeds the engine, for engine.ts. It prints a line for each partition.
 //
 //   node engine.mjs PACKAGE DIRECTORY write stop|kill     appends, and then ends in that way
 //   node engine.mjs PACKAGE DIRECTORY read
@@ -12,7 +12,8 @@ const PARTITIONS = 3
 const RECORDS = 20_000
 const startedAtMs = Date.now()
 
-const engine = await Engine.open({ dir })
+// A fixture is read years after it was written.
+const engine = await Engine.open({ dir, ...(task === 'read' && { settings: { 'log.retention.ms': -1 } }) })
 for (const durability of ['os', 'durable']) {
   const log = await engine.topic(`events-${durability}`, { partitions: PARTITIONS, durability })
   if (task === 'write') {

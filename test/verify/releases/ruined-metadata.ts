@@ -1,11 +1,11 @@
 // A release before 0.6.0 commits a group config that no node can read, and its nodes exit at every start. This build
 // must start on what they have left, say what it has set aside, and have all the rest.
-import { cpSync, mkdirSync } from 'node:fs'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Operation, ResourceType } from '../../../src/base/model/acl.ts'
 import { incrementalAlterConfigsApi } from '../../../src/base/wire/generated/44-incremental-alter-configs.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
-import { millraceCommand, startBroker } from '../../kit/broker-process.ts'
+import { formatMillrace, millraceCommand } from '../../kit/broker-process.ts'
 import { Client } from '../../kit/client.ts'
 import { Cluster } from '../../kit/cluster.ts'
 import { unexpectedExits } from '../../kit/node-process.ts'
@@ -13,64 +13,84 @@ import { run, runToEnd } from '../../kit/run.ts'
 import { aclOf, createAcls } from '../../kit/security.ts'
 import { QUICK_SETTINGS } from '../../kit/settings.ts'
 import { until } from '../../kit/until.ts'
+import type { Release } from '../lib/releases.ts'
 import type { Report } from '../lib/verify.ts'
+import { type DataCase, NO_EXPIRY, startOnFixture } from './data-case.ts'
 
 const TAGS = 'streams.rack.aware.assignment.tags'
 const SET_ASIDE = `It was a change of the config \\"${TAGS}\\" of the group \\"shop\\", and has no effect`
 const SETTINGS = {
   ...QUICK_SETTINGS,
+  ...NO_EXPIRY,
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
 }
 
-export async function checkRuinedMetadata(release: string, directory: string, report: Report): Promise<void> {
-  mkdirSync(directory)
-  await checkLoneNode(release, join(directory, 'lone'), report)
-  await checkCluster(release, directory, report)
+/** This is the last release with the fault. Its nodes have ended by themselves. */
+const endsOf = ({ version }: Release) => (version === '0.5.0' ? (['kill'] as const) : [])
+
+export const RUINED_NODE: DataCase = {
+  name: 'ruined-node',
+  endsOf,
+
+  async write({ folder }, built) {
+    const broker = await startOnFixture({ directory: join(folder, 'data'), settings: SETTINGS, release: built })
+    await fillAndRuin(broker.port, 1)
+    await broker.exited
+  },
+
+  async check({ folder }, report) {
+    const directory = join(folder, 'data')
+    const segment = join(directory, '__cluster_metadata-0', `${'0'.repeat(20)}.log`)
+    const dump = await runToEnd(millraceCommand(['log', 'dump', '--records', segment]))
+    report.check(dump.includes('setAside'), 'log dump names the record that is set aside')
+
+    // The second start reads the snapshot that the first has made.
+    const settings = { ...SETTINGS, 'metadata.log.max.record.bytes.between.snapshots': 1 }
+    const broker = await startOnFixture({ directory, settings })
+    report.check(broker.log.includes(SET_ASIDE), 'a lone node says what it has set aside')
+    await checkContents('a lone node that the release has ruined', broker.port, report)
+    await broker.stop()
+    const restarted = await startOnFixture({ directory, settings: SETTINGS })
+    await checkContents('that node, from its snapshot,', restarted.port, report)
+    await restarted.kill()
+  },
 }
 
-async function checkLoneNode(release: string, directory: string, report: Report): Promise<void> {
-  const earlier = await startBroker({ directory, settings: SETTINGS, release })
-  await fillAndRuin(earlier.port, 1)
-  await earlier.exited
-  const segment = join(directory, '__cluster_metadata-0', `${'0'.repeat(20)}.log`)
-  const dump = await runToEnd(millraceCommand(['log', 'dump', '--records', segment]))
-  report.check(dump.includes(`setAside`), 'log dump names the record that is set aside')
+/** Its metadata also has the registrations of nodes that could not register today. */
+export const RUINED_CLUSTER: DataCase = {
+  name: 'ruined-cluster',
+  endsOf,
 
-  // The second start reads the snapshot that the first has made.
-  const settings = { ...SETTINGS, 'metadata.log.max.record.bytes.between.snapshots': 1 }
-  const broker = await startBroker({ directory, settings })
-  report.check(broker.log.includes(SET_ASIDE), 'a lone node says what it has set aside')
-  await checkContents('a lone node that the release has ruined', broker.port, report)
-  await broker.stop()
-  const restarted = await startBroker({ directory, settings: SETTINGS, release })
-  await checkContents('the release, on a snapshot of this build,', restarted.port, report)
-  await restarted.kill()
-}
+  async write({ folder }, built) {
+    const cluster = new Cluster(folder, { settings: SETTINGS, launch: () => ({ release: built }) })
+    await cluster.assignPorts()
+    for (const id of cluster.ids) await formatMillrace(cluster.settingsOf(id), { release: built })
+    await Promise.all(cluster.ids.map((id) => cluster.start(id)))
+    writeFileSync(join(folder, 'active-controller.txt'), `${await cluster.activeController()}`)
+    await fillAndRuin(cluster.portOf(1), 3)
+    await until(() => unexpectedExits.length > 0, 30_000, 'the exit of a node')
+    await cluster.close()
+    unexpectedExits.splice(0)
+  },
 
-async function checkCluster(release: string, directory: string, report: Report): Promise<void> {
-  let isUpgraded = false
-  const launch = () => (isUpgraded ? {} : { release })
-  const cluster = await new Cluster(directory, { settings: SETTINGS, launch }).startAll()
-  const leader = await cluster.activeController()
-  await fillAndRuin(cluster.portOf(1), 3)
-  await until(() => unexpectedExits.length > 0, 30_000, 'the exit of a node')
-  await Promise.all(cluster.ids.map((id) => cluster.kill(id)))
-  report.say(unexpectedExits.splice(0)[0]!.slice(0, 160))
-  const copy = join(directory, 'rescued')
-  cpSync(cluster.dataOf(leader), copy, { recursive: true })
+  async check({ folder }, report) {
+    const cluster = new Cluster(folder, { settings: SETTINGS })
+    const leader = Number(readFileSync(join(folder, 'active-controller.txt'), 'utf8'))
+    const copy = join(folder, 'rescued')
+    cpSync(cluster.dataOf(leader), copy, { recursive: true })
 
-  isUpgraded = true
-  await Promise.all(cluster.ids.map((id) => cluster.start(id)))
-  const haveAllSaid = cluster.ids.every((id) => cluster.processOf(id).log.includes(SET_ASIDE))
-  report.check(haveAllSaid, 'three nodes say what they have set aside')
-  await checkContents('a cluster that the release has ruined', cluster.portOf(1), report)
-  await cluster.close()
+    await cluster.startAll()
+    const haveAllSaid = cluster.ids.every((id) => cluster.processOf(id).log.includes(SET_ASIDE))
+    report.check(haveAllSaid, 'three nodes say what they have set aside')
+    await checkContents('a cluster that the release has ruined', cluster.portOf(1), report)
+    await cluster.close()
 
-  const rescue = await run(
-    millraceCommand(['cluster', 'rescue', '/dev/null'], { ...cluster.settingsOf(leader), 'log.dirs': copy }),
-  )
-  report.check(rescue.code === 0, `cluster rescue works on such a node ${rescue.stderr}`)
+    const rescue = await run(
+      millraceCommand(['cluster', 'rescue', '/dev/null'], { ...cluster.settingsOf(leader), 'log.dirs': copy }),
+    )
+    report.check(rescue.code === 0, `cluster rescue works on such a node ${rescue.stderr}`)
+  },
 }
 
 /** The second append makes the value too long. */

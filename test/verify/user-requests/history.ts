@@ -18,10 +18,10 @@ const SHOWN_LENGTH_MAX = 700
 /** Counts the requests of each API, and those that have succeeded. */
 export type Tally = Map<string, { sent: number; succeeded: number }>
 
-/** Resolves to the faults. `release` is the folder of another build. */
-export async function playHistory(seed: number, directory: string, tally: Tally, release?: string): Promise<string[]> {
+/** Resolves to the faults. */
+export async function playHistory(seed: number, directory: string, tally: Tally): Promise<string[]> {
   const random = new Random(seed)
-  const site = new Site(directory, LAYOUTS[seed % LAYOUTS.length]!, release)
+  const site = new Site(directory, LAYOUTS[seed % LAYOUTS.length]!)
   const faults = new Set<string>()
   const onFault = (description: string) => faults.add(shortened(description))
   /** A restart begins a new log. */

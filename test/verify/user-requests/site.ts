@@ -89,17 +89,16 @@ export class Site extends Cluster {
   readonly registryPorts = new Map<number, number>()
 
   /** No odd number is the id of a node, so no request removes one by chance. */
-  constructor(directory: string, layout: Layout, release: string | undefined) {
+  constructor(directory: string, layout: Layout) {
     const nodeCount = layout === 'three nodes' ? 3 : 1
     super(directory, {
       ids: [11, 12, 13].slice(0, nodeCount),
       settings: {
         ...SETTINGS,
         ...(nodeCount === 1 && SINGLE_REPLICAS),
-        ...(nodeCount > 1 &&
-          release === undefined && { 'millrace.metadata.partitions.max': THREE_NODES_PARTITIONS_MAX }),
+        ...(nodeCount > 1 && { 'millrace.metadata.partitions.max': THREE_NODES_PARTITIONS_MAX }),
       },
-      launch: () => ({ shards: nodeCount === 1 ? 2 : 1, ...(release !== undefined && { release }) }),
+      launch: () => ({ shards: nodeCount === 1 ? 2 : 1 }),
       client: { sasl: { mechanism: 'PLAIN', username: 'admin', password: PASSWORD } },
     })
     this.#layout = layout

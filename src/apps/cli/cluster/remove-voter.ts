@@ -43,8 +43,8 @@ export async function voterOf(client: Client, node: number) {
 }
 
 /**
- * A controller without `voterRemovalCheck` removes a voter even if the others have no live majority, which stops the
- * quorum. No response tells what the active controller supports, so the command always checks.
+ * A controller of Apache Kafka removes a voter even if the others have no live majority, which stops the quorum. No
+ * response tells what the active controller runs, so the command always checks.
  */
 async function checkOtherVoters(client: Client, node: number, clock: RunOptions['clock']): Promise<KeptVote | null> {
   const first = await quorumFrom(client)

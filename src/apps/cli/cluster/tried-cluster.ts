@@ -10,14 +10,14 @@ import { TriedNode } from './tried-node.ts'
 export const COMMANDS_HELP = 'type stop N, kill N or start N'
 
 export class TriedCluster {
+  readonly #end = Promise.withResolvers<void>()
   /** Resolves when every node has exited, unless a typed line ended one: another line may start it again. */
-  readonly ended: Promise<void>
+  readonly ended = this.#end.promise
   readonly #running = new Map<number, TriedNode>()
   readonly #endedByLine = new Set<number>()
   readonly #program: string
   readonly #settings: readonly (readonly string[])[]
   readonly #terminal: Terminal
-  #onEnded!: () => void
   #lines: Interface | null = null
   #isStopping = false
 
@@ -26,9 +26,6 @@ export class TriedCluster {
     this.#program = program
     this.#settings = settings
     this.#terminal = terminal
-    this.ended = new Promise((resolve) => {
-      this.#onEnded = resolve
-    })
   }
 
   get pids(): number[] {
@@ -71,7 +68,7 @@ export class TriedCluster {
     node.ended.then(() => {
       this.#running.delete(id)
       if (this.#lines !== null && !this.#isStopping) this.#terminal.writeOut(`node ${id} has exited`)
-      if (this.#running.size + this.#endedByLine.size === 0) this.#onEnded()
+      if (this.#running.size + this.#endedByLine.size === 0) this.#end.resolve()
     })
     return node
   }

@@ -1,5 +1,5 @@
-// Keeps the jobs that wait without using an attempt, where their leader lacks `jobWaits`. Such a leader either counts
-// every release, or would deliver the job again at once. So the job stays locked by its worker until its time.
+// Keeps the jobs that wait without using an attempt, where their leader is Apache Kafka. It counts every release,
+// and would deliver the job again at once. So the job stays locked by its worker until its time.
 import { realClock } from '../../../base/lib/real-env.ts'
 import { clearTimeout, setTimeout, TIMER_MS_MAX } from '../../../base/lib/timers.ts'
 import type { AcquiredJob } from './job.ts'

@@ -121,7 +121,7 @@ export class Worker implements Driver, ShareTaker {
   async isReady(): Promise<boolean> {
     if (this.#topics.size === 0) return true
     if (!this.#reading.isAssigned) return false
-    const lacksStart = !this.#reading.hasFetchedUnextended && (await this.lag()).some(({ offset }) => offset === null)
+    const lacksStart = !this.#reading.hasFetchedFromKafka && (await this.lag()).some(({ offset }) => offset === null)
     // A paused worker that holds a job cannot fetch again.
     this.#needsStart = lacksStart && !(this.#isPaused && this.#waiting.length > 0)
     this.#reading.wake()
@@ -219,8 +219,8 @@ export class Worker implements Driver, ShareTaker {
     const isPaused = this.#isPaused && !isStopping
     const placeCount = this.#settings.concurrency - (isStopping ? 0 : this.#cooling.emptyPlaceCount)
     while (this.#waiting.length > 0) {
-      const { isLost, mayBeUncounted } = this.#waiting.peek()!.lock
-      if (isLost || this.#isHalted || (mayBeUncounted && (isStopping || isPaused)))
+      const { isLost, isOfMillrace } = this.#waiting.peek()!.lock
+      if (isLost || this.#isHalted || (isOfMillrace && (isStopping || isPaused)))
         this.#ends.putOff(this.#waiting.shift()!, 0)
       else if (!isPaused && this.runningCount < placeCount) void this.#run(this.#waiting.shift()!)
       else break

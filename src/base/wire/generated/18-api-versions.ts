@@ -69,8 +69,6 @@ export interface ApiVersionsResponse {
   finalizedFeaturesEpoch: number
   finalizedFeatures: FinalizedFeatureKey[]
   zkMigrationReady: boolean
-  conditionalAppend: boolean
-  unattemptedRelease: boolean
   judgesConditions: boolean
   generation?: number
 }
@@ -85,8 +83,6 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
     finalizedFeaturesEpoch: -1,
     finalizedFeatures: [],
     zkMigrationReady: false,
-    conditionalAppend: false,
-    unattemptedRelease: false,
     judgesConditions: false,
   }
   const { view } = reader
@@ -106,10 +102,6 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
         into.finalizedFeatures = readItems(reader, version, reader.readArrayCount(true, 6, 64), readFinalizedFeatureKey)
       } else if (tag === 3) {
         into.zkMigrationReady = reader.readBool()
-      } else if (tag === 10000) {
-        into.conditionalAppend = reader.readBool()
-      } else if (tag === 10001) {
-        into.unattemptedRelease = reader.readBool()
       } else if (tag === 10002) {
         into.judgesConditions = reader.readBool()
       } else if (tag === 10003) {
@@ -159,18 +151,6 @@ export function writeApiVersionsResponse(
     if (value.zkMigrationReady) {
       const mark = writer.beginTag(3)
       writer.writeBool(value.zkMigrationReady)
-      writer.endTag(mark)
-      tags++
-    }
-    if (value.conditionalAppend) {
-      const mark = writer.beginTag(10000)
-      writer.writeBool(value.conditionalAppend)
-      writer.endTag(mark)
-      tags++
-    }
-    if (value.unattemptedRelease) {
-      const mark = writer.beginTag(10001)
-      writer.writeBool(value.unattemptedRelease)
       writer.endTag(mark)
       tags++
     }

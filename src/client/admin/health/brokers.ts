@@ -41,9 +41,9 @@ interface BrokerFacts {
   readonly failedDirectories: readonly string[]
   readonly queueNotices?: readonly string[]
   readonly hasMirrors?: boolean | undefined
-  /** A broker without `damageRepair` reports none. */
+  /** Apache Kafka reports none. */
   readonly damage?: DamageReport | undefined
-  /** A broker without `brokenLinks` reports none. */
+  /** Apache Kafka reports none. */
   readonly links?: LinkReport | undefined
   readonly verdicts?: VerdictReport | undefined
   /** Each names partition directories that the broker has found, and does not serve. */

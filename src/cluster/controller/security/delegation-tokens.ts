@@ -18,7 +18,7 @@ const OWNER_TOKENS_MAX = 2000
 const TOKEN_CHARACTERS_MAX = 8192
 const OWNER_CHARACTERS_MAX = 512 << 10
 
-/** A broker without `logout` forwards no proof, and keeps connections that are older than any logout. */
+/** A broker of Apache Kafka forwards no proof, and keeps connections that are older than any logout. */
 const UNPROVEN = { logouts: 0 }
 
 export function createToken(

@@ -42,7 +42,7 @@ async function follow(source: CallAnyBroker, local: Client, partitionCounts: Rea
     } else if (described?.growth && awaitsCuts(described.growth)) {
       followed.set(name, { obstacle: 'it is growing at the source, and its new partitions are not open yet' })
     } else {
-      // A source without `growth` describes nothing, and adds partitions without order.
+      // A source of Apache Kafka describes nothing, and adds partitions without order.
       const state = changedGrowth(described?.growth ?? null, here?.get(name)?.growth ?? null)
       if (state !== null) followed.set(name, { state })
     }

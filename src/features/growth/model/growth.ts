@@ -80,11 +80,11 @@ export interface Beginning {
   readonly timestamp: number
   /** The reader has also looked up the first record, and may yet begin there if it has not fetched. */
   readonly mayBeFirst: boolean
-  /** No consumer has fetched the first record meanwhile. A leader without `relayedStrays` never says so. */
+  /** No consumer has fetched the first record meanwhile. */
   readonly isFirstUnread?: boolean
 }
 
-/** As the `toOffset` of BEGINNING, this asks for `isFirstUnread`. Decoding that needs `relayedStrays`. */
+/** As the `toOffset` of BEGINNING, this asks for `isFirstUnread`. */
 export const ASKS_FOR_UNREAD = 1
 /** The offsets with `isFirstUnread` count down from here, because -1 and -2 are failures. */
 const UNREAD_BELOW = -2
@@ -138,7 +138,7 @@ export interface TopicUser {
   readonly isProducer: boolean
   /** It is silent, and may have written to the topic before. Only its software is known. */
   readonly isIdle?: true
-  /** A producer has no idempotence. This member and the next come with `relayedStrays`. */
+  /** A producer has no idempotence. */
   readonly isPlain?: true
   /** Such a producer sends its records long after their timestamps, so it seems to have a backlog. */
   readonly hasBacklog?: true

@@ -89,7 +89,7 @@ export async function serveMirrorChanges(bytes: Uint8Array, validateOnly: boolea
   return (await decide(context, alterMirrors, { ...changes!, topics })).map(({ name, error }) => row(name, error))
 }
 
-/** A topic with the travelling state of a feature that this node lacks is malformed. */
+/** A topic may have the travelling state of each feature. */
 function parsedChanges(bytes: Uint8Array, { features }: ControlContext): MirrorChanges | null {
   const shapes = features.flatMap(({ travelling }) => travelling ?? [])
   const topic = Object.assign({}, CHANGES.topics[0], ...shapes.map(({ example }) => example))

@@ -64,8 +64,6 @@ export function reversedLink(
     link = { ...link, topics, hasAcls, acls }
   }
 
-  // A controller without `mirrorOptions` rejects a property that it does not know, so this one is added only if it is
-  // true.
   return forwardLinks.every(({ ignoresSchemas }) => ignoresSchemas) ? { ...link, ignoresSchemas: true } : link
 }
 

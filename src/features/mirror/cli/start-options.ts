@@ -47,8 +47,6 @@ export function linkWithOptions(source: string, storedLink: MirrorLink | undefin
     isFollowing: true,
   }
 
-  // A controller without `mirrorOptions` rejects a property that it does not know, so this one is absent unless it is
-  // true.
   const ignoresSchemas = options.ignoreSchemas ?? ignoredSchemasBefore
   return ignoresSchemas ? { ...link, ignoresSchemas: true } : link
 }

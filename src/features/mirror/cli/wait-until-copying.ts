@@ -80,7 +80,7 @@ function hasBegunCopying({ state, reports }: ViewedTopic, link: MirrorLink): boo
 /** Returns a line for each thing that the coordinator has yet to do. */
 function pendingInPass(pass: Pass | undefined, link: MirrorLink, topics: readonly ViewedTopic[]): string[] {
   const names = namesOf(topics)
-  // A coordinator without `mirrorRehearsal` does not say which topics it has compared, so all count as compared.
+  // Without a pass, the last line below says all that is pending.
   const comparedNames = new Set(pass?.checkedTopics ?? names)
   const uncomparedNames = names.filter((name) => !comparedNames.has(name))
   const pending = uncomparedNames.map((name) => `${name} has not been compared with its source`)

@@ -15,7 +15,7 @@ import { mirrorDeletionRecords } from './mirrors.ts'
 
 export const MIRROR_RULES: FeatureRules = {
   states: MIRROR_STATES,
-  // A controller without `siteRanges` may have started mirrors without a site range.
+  // Old data may have mirrors without a site range.
   whenActive: (image, newUuid) => (hasMirrorState(image) ? (state) => ensureSiteRange(state, newUuid()) : null),
   validateBroker,
   validateConfigs,

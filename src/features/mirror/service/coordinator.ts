@@ -190,7 +190,7 @@ export class MirrorCoordinator {
 }
 
 /** Returns the lines of a pass that belong in the broker's log: its errors, and what a failover would leave behind. */
-function warningsOf({ problems, lastKnown = [] }: Pass): string[] {
+function warningsOf({ problems, lastKnown }: Pass): string[] {
   const gaps = lastKnown.filter(({ kind }) => kind === 'gap').map(({ text }) => text)
   return [...problems, ...gaps]
 }

@@ -71,7 +71,7 @@ export function deletedLine(topic: string, sourceName: string): string {
 }
 
 /** Returns the refusal for a group that still consumes in the source, where its later commits would stay behind. */
-export function activeLine(groupId: string, sourceName: string): string {
+function activeLine(groupId: string, sourceName: string): string {
   return `the group ${groupId} has members in ${sourceName}: stop them`
 }
 

@@ -55,7 +55,7 @@ function checkBrokersCanValidate({ link, local, remarks }: PassContext, validati
   if (validatingNames.length === 0) return
 
   for (const [brokerId, broker] of local.view.brokers) {
-    // A broker that has not responded, or that lacks `mirrorRehearsal`, does not tell.
+    // A broker that has not responded does not tell.
     const lacksRegistry = 'hasRegistry' in broker && !broker.hasRegistry
     if (!lacksRegistry) continue
 

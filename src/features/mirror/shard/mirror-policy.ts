@@ -52,7 +52,7 @@ export class MirrorPolicy implements LogPolicy<PartitionLog> {
     if (baseOffset >= log.localProducersFrom) this.setCopiedProducersAside(log)
   }
 
-  /** A broker without `siteRanges` would take the copied producers for local ones. */
+  /** Apache Kafka, on these files, would take the copied producers for local ones. */
   beforeShutdown(log: PartitionLog): void {
     if (this.state.phase === 'writable') this.setCopiedProducersAside(log)
   }

@@ -39,7 +39,6 @@ export interface Condition {
    * not, none may have the same key and id. Without any byte, the records are not checked at all.
    */
   readonly checkedKeys: Uint8Array
-  /** Only a leader with `tableFacts` takes a condition that has this. */
   readonly times?: Times
 }
 

@@ -15,7 +15,7 @@ export const tableOnShard: ShardFeature = {
     )
     return {
       judge: (log, batch, condition) => conditions.get().judge(log, batch, condition),
-      requests: { ...currentEnds(host), judgesConditions: true },
+      requests: currentEnds(host),
     }
   },
 }

@@ -52,7 +52,10 @@ export interface ControlContextOptions
 }
 
 /** The context that all requests share, and the gate that they pass. */
-export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'authorizer' | 'serveForwarded' | 'warn'> & {
+export type SharedContext = Omit<
+  ControlContext,
+  'apiVersion' | 'caller' | 'authorizer' | 'serveForwarded' | 'warn' | 'warnOnce'
+> & {
   readonly gate: Gate
   readonly audit: AuditLog
   readonly authorizerOf: NodeSecurity['thread']['authorizerOf']

@@ -184,7 +184,7 @@ export class ControlRequests {
 
   async #bodyOf(apis: ApiTable, request: BareRequest): Promise<Uint8Array> {
     const { shared, forwarding, errors, log } = this.#options
-    const { apiKey, apiVersion, caller, clientSoftware, body } = request
+    const { apiKey, apiVersion, caller, body } = request
     const api = apis.cold.get(apiKey) as Extract<ColdApi, { runsOn: 'control' }>
     const reader = new Reader()
     const view = new DataView(body.buffer, body.byteOffset, body.length)
@@ -192,9 +192,11 @@ export class ControlRequests {
     // A request that will be forwarded is decoded too, so that a malformed one stops here.
     const decoded = api.readRequest(reader, apiVersion)
     const forwards = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
-    const warn = (message: string) => log.write('warn', () => ({ clientId: shown(caller.clientId ?? '') }), message)
+    const sender = () => ({ clientId: shown(caller.clientId ?? '') })
+    const warn = (message: string) => log.write('warn', sender, message)
+    const warnOnce = (message: string) => log.writeOnce(message, 'warn', sender, message)
     const authorizer = this.#authorizerOf(api, decoded)
-    const context = { ...shared, apiVersion, caller, clientSoftware, warn, authorizer }
+    const context = { ...shared, apiVersion, caller, warn, warnOnce, authorizer }
     const isForController = forwards && api.isServedHere?.(decoded, context) !== true
     const rejection = isForController ? ((await api.rejectForwarding?.(decoded, context)) ?? null) : null
     if (isForController && rejection === null) {

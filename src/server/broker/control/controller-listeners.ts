@@ -10,6 +10,7 @@ import type { Env } from '../../../base/lib/env.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
+import { featureRanges } from '../../../cluster/controller/feature-levels.ts'
 import type { QuorumLeader } from '../../../cluster/raft/quorum-options.ts'
 import type { LogDirectory } from '../../../cluster/raft/store/log-directory.ts'
 import { type Features, featuresOf } from '../../api/18-api-versions.ts'
@@ -20,7 +21,7 @@ import { followConnectionLimits } from '../connection-limits.ts'
 import { listenAddress } from '../listen-address.ts'
 import { advertisedOf, type BoundListener, cannotListen } from '../listeners.ts'
 import type { NodeConnector } from '../node-connector.ts'
-import { featureRanges, registeredListeners } from '../registration.ts'
+import { registeredListeners } from '../registration.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import { BalanceDriver } from './balance-driver.ts'
 import type { ControlPlane } from './control-plane.ts'
@@ -76,8 +77,7 @@ export class ControllerListeners {
   /** The quorum's last leader that this node knows of. */
   #lastLeaderId = NO_BROKER
   /** Resolves to `#served`. A request that arrives during startup waits for it, without a timeout. */
-  readonly #serving: Promise<Served>
-  #beginServing: (served: Served) => void = () => undefined
+  readonly #serving = Promise.withResolvers<Served>()
 
   static async open(options: ControllerListenersOptions): Promise<ControllerListeners> {
     const listeners = new ControllerListeners(options)
@@ -92,9 +92,6 @@ export class ControllerListeners {
 
   private constructor(options: ControllerListenersOptions) {
     this.#options = options
-    this.#serving = new Promise((resolve) => {
-      this.#beginServing = resolve
-    })
     const { env, settings, connector, log } = options
     this.#deadBrokers = new DeadBrokers({
       clock: env.clock,
@@ -163,7 +160,7 @@ export class ControllerListeners {
     this.#reached = new ReachedBrokers({ clock: env.clock, image: plane.image, reach: connector.reach })
     this.balancer = new BalanceDriver({ clock: env.clock, settings, plane, log: this.#options.log })
     this.#served = { plane, requests }
-    this.#beginServing(this.#served)
+    this.#serving.resolve(this.#served)
     this.#registrar = new ControllerRegistrar({
       clock: env.clock,
       image: plane.image,
@@ -211,14 +208,14 @@ export class ControllerListeners {
     this.#addressLimits ??= await addressLimits(settings, lookUp)
     return ControllerPort.listen(address, {
       cluster: { clusterId: metadata.clusterId, listenerName },
-      quorum: { handle: async (request) => (await this.#serving).plane.quorum.handle(request) },
+      quorum: { handle: async (request) => (await this.#serving.promise).plane.quorum.handle(request) },
       apis: controllerApis,
       gate: security.thread.gate,
       openSession: sessionOpener(security, listenerName),
       strangerMsMax: settings['millrace.first.request.timeout.ms'],
       features: () => this.#features(),
       clients: this.#deadBrokers,
-      handle: async (request) => (await this.#serving).requests.serve(controllerApis, request),
+      handle: async (request) => (await this.#serving.promise).requests.serve(controllerApis, request),
       onProblem,
       requestBytesMax: settings['socket.request.max.bytes'],
       connectionsMax: CONNECTIONS_MAX,

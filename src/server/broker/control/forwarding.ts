@@ -132,8 +132,8 @@ export class Forwarding {
   }
 
   /**
-   * Resolves to the offset behind a record that the controller has committed now, or rejects. A controller without
-   * `metadataBarrier` does not know the call. It commits nothing that needs a barrier, so 0 will do.
+   * Resolves to the offset behind a record that the controller has committed now, or rejects. A controller of Apache
+   * Kafka does not know the call. It commits nothing that needs a barrier, so 0 will do.
    */
   async commitBarrier(): Promise<number> {
     const { error, endOffset = 0 } = await this.call(COMMIT_BARRIER, {})

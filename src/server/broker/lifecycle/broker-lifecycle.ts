@@ -91,7 +91,8 @@ const EXPLANATIONS: Partial<Record<ErrorCode, string>> = {
   [ErrorCode.DuplicateBrokerRegistration]:
     'another running broker has this node.id, or the session of a killed one has yet to expire',
   [ErrorCode.InconsistentClusterId]: 'the log directories belong to another cluster than the controllers',
-  [ErrorCode.UnsupportedVersion]: 'the cluster has a feature level that this version of millrace does not support',
+  [ErrorCode.UnsupportedVersion]:
+    "this release of millrace is too old for the cluster or for one of its feature levels: the active controller's log has the step to take",
   [ErrorCode.InvalidRegistration]:
     'the controller rejects its log directories: one may be a copy, with the directory.id of another broker',
 }

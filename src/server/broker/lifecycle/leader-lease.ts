@@ -69,7 +69,7 @@ export class LeaderLease {
     return { sequence: ++this.#sequence, isHeld: this.#isHeld, isWanted: this.#isWanted }
   }
 
-  /** A controller without `leaderLeases` gives no `response`. */
+  /** A controller of Apache Kafka gives no `response`. */
   onResponse(claim: LeaseClaim, response: LeaseResponse | undefined): void {
     this.#isRecalled = response?.isRecalled ?? false
     if (this.#isRecalled) this.#isInUse = false

@@ -19,8 +19,8 @@ const RENEWAL_MS = TRUST_MS / 4
 /** The rest of a lease's time is a margin for clocks that drift, and for a tick that has begun before its end. */
 const DURATION_SHARE = 0.9
 /**
- * A controller without `leaseDurations` names no duration. At the default timeouts, it may respond for a
- * third of a session after it was replaced.
+ * A controller of Apache Kafka names no duration. At the default timeouts, it may respond for a third of a session
+ * after it was replaced.
  */
 const ASSUMED_SESSION_SHARE = 2 / 3
 /** A producer with acks=1 that pauses for less than this causes no write to the metadata log. */

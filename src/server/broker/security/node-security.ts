@@ -48,7 +48,7 @@ export class NodeSecurity {
   /** By listener name. */
   readonly #validators = new Map<string, JwtValidator>()
   #plane: Plane | null = null
-  #onPlane: (plane: Plane) => void = () => undefined
+  readonly #started = Promise.withResolvers<Plane>()
   #onKeysWithdrawn: (keyIds: readonly string[]) => void = () => undefined
   #toControllers: ClientSecurity
   #sweeping: NodeJS.Timeout | undefined
@@ -74,9 +74,7 @@ export class NodeSecurity {
         clientLog.writeSeldom(`keys of ${listener}`, 'error', () => ({ listener }), what)
       if (jwt) this.#validators.set(listener, new JwtValidator(jwt, env.clock, { onProblem, onWithdrawn }))
     }
-    const started = new Promise<Plane>((resolve) => {
-      this.#onPlane = resolve
-    })
+    const started = this.#started.promise
     const none = new SecurityImage()
     this.thread = threadSecurity({
       ...options,
@@ -105,7 +103,7 @@ export class NodeSecurity {
     const { settings, env } = this.options
     this.#plane = plane
     this.thread.sessions.follow(plane.image)
-    this.#onPlane(plane)
+    this.#started.resolve(plane)
     await this.certificates.follow(plane.image)
     // A provider that is down is logged now, and does not stop the node.
     for (const validator of this.#validators.values()) void validator.follow()

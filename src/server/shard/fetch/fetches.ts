@@ -40,8 +40,8 @@ export interface FetchesOptions extends ShardCore {
 /** For this long after this broker has become a partition's leader, its followers may be about to fetch it. */
 const FOLLOWERS_COME_MS = 1000
 /**
- * Followers without `idleFetches` cannot interrupt a fetch. Theirs wait no longer than this
- * meanwhile, because only their next request can list the partition.
+ * Followers of Apache Kafka cannot interrupt a fetch. Theirs wait no longer than this meanwhile, because only their
+ * next request can list the partition.
  */
 const COMING_WAIT_MS = 20
 

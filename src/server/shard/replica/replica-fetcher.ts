@@ -5,8 +5,8 @@
 // response, so it waits until those records are as durable as their topics promise.
 //
 // An idle link is silent: a leader with nothing to tell holds the fetch until shortly before it would time out. If the
-// follower has something to say meanwhile, such as a new partition, it interrupts that wait. A leader without
-// `idleFetches` ignores both, and responds after replica.fetch.wait.max.ms.
+// follower has something to say meanwhile, such as a new partition, it interrupts that wait. A leader of Apache
+// Kafka ignores both, and responds after replica.fetch.wait.max.ms.
 import { LIMITS } from '../../../base/config/limits.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { FetchSessionEpoch } from '../../../base/model/fetch-session-epoch.ts'

@@ -35,7 +35,7 @@ const RETRY_MS_MIN = 50
 const RETRY_MS_MAX = 2000
 /** A change of the topic's leader is over sooner, and is worth no warning. */
 const QUIET_MS = 1000
-/** A controller without `sealedLetters` makes no secret, so the same one is asked only this often. */
+/** A controller of Apache Kafka makes no secret, so the same one is asked only this often. */
 const SECRET_RETRY_MS = 60_000
 
 /** One share partition. It must be the same object in every call. */

@@ -23,8 +23,7 @@ export function optionsIdentity(options: readonly Option[]): string {
 }
 
 function valuesOf(members: Members, name: string): (string | Members)[] {
-  if (!members.has(name)) members.set(name, [])
-  return members.get(name)!
+  return members.getOrInsert(name, [])
 }
 
 function read(tokens: Tokens, values: (string | Members)[]): void {

@@ -296,8 +296,7 @@ export class Parser {
   #keep(element: Element, options: readonly Option[]): void {
     if (options.length === 0) return
     for (const { name, value } of options) step(name.length + value.length)
-    if (!this.options.has(element)) this.options.set(element, { scope: this.#scope, list: [] })
-    this.options.get(element)!.list.push(...options)
+    this.options.getOrInsertComputed(element, () => ({ scope: this.#scope, list: [] })).list.push(...options)
   }
 
   #list<Item>(read: () => Item, separator = ','): Item[] {

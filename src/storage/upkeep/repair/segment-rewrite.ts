@@ -307,10 +307,8 @@ export class SegmentRewrite {
     })
     segment.aborted = old.aborted
     segment.storedAbortedEntries = old.storedAbortedEntries
-    let arrived = (): void => undefined
-    segment.arrival = new Promise((resolve) => {
-      arrived = resolve
-    })
+    const { promise: arrival, resolve: arrived } = Promise.withResolvers<void>()
+    segment.arrival = arrival
     log.replaceSegments([old], segment)
     await drainer.forgetSegment(old)
     await files.forget(old)

@@ -96,7 +96,7 @@ test('a hidden topic refuses what must see it, and is not named', async () => {
 test('where the broker cannot count, only proven rights pass', async () => {
   const alice = await users.connect('alice')
   const earlier = {
-    supports: () => false,
+    isMillrace: false,
     serves: alice.serves.bind(alice),
     request: alice.request.bind(alice),
   } as never

@@ -16,7 +16,7 @@ import { runToEnd } from '../../../kit/run.ts'
 import { numbers, OFTEN, padded, RETAINING, TIERED } from '../../../kit/tiered-topic.ts'
 import { until } from '../../../kit/until.ts'
 import { Operator } from '../../../verify/grow/operator.ts'
-import { installRelease, RELEASES } from '../../../verify/lib/releases.ts'
+import { installRelease, LAST_RELEASE } from '../../../verify/lib/releases.ts'
 import { verify } from '../../../verify/lib/verify.ts'
 
 /** So many records of a stage fill more than a segment of the tiered topic. */
@@ -26,7 +26,7 @@ const WAIT_MS = 60_000
 
 await verify('upgrade', {}, async (_, report) => {
   const { check, directory } = report
-  const release = installRelease(RELEASES.at(-1)!.commit)
+  const release = installRelease(LAST_RELEASE.commit)
   const source = await startBroker({ directory: join(directory, 'source'), release })
   const east = `127.0.0.1:${source.port}`
   const store = join(directory, 'store')

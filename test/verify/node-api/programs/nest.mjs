@@ -1,13 +1,12 @@
-// A NestJS microservice on the transport, called by a Kafka client. With `own` both are built on Nest's classes.
-// Otherwise it is the deprecated transport, and Nest's client on kafkajs. It prints what its handlers and the client
-// have seen.
+// A NestJS microservice on the transport. Its caller is our client with `own`, and otherwise Nest's client on kafkajs.
+// It prints what its handlers and the caller have seen.
 //
 // The decorators are applied by hand, so that no compiler is needed.
 import 'reflect-metadata'
 import { Controller, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import * as nest from '@nestjs/microservices'
-import { connect, headersOf, NestTransport, nestClient, nestDeliveryOf, nestTransport } from 'millrace/client'
+import { connect, headersOf, nestClient, nestDeliveryOf, nestTransport } from 'millrace/client'
 import { lastValueFrom } from 'rxjs'
 
 const { ClientKafka, Ctx, EventPattern, KafkaRetriableException, MessagePattern, Payload, RpcException, Transport } =
@@ -38,7 +37,7 @@ class Orders {
 
   onPrice({ count }, context) {
     // Its caller must get the result of the second attempt, and nothing of the first.
-    if (isOwn && count === 3 && nestDeliveryOf(context).deliveryCount === 1) return nestDeliveryOf(context).release()
+    if (count === 3 && nestDeliveryOf(context).deliveryCount === 1) return nestDeliveryOf(context).release()
     priceCount++
     if (count < 0) throw new RpcException('no such count')
     if (count === 1 && !hasRetried) {
@@ -67,9 +66,9 @@ const log = await connect({ bootstrap })
 for (const topic of ['nest-orders', 'nest-readings', 'nest-dead', 'nest-prices', 'nest-prices.reply'])
   await log.admin.createTopic(topic, { partitions: 1 })
 const options = { group: 'nest', maxAttempts: 2, deadLetterTopic: 'nest-dead', onError() {} }
-const strategy = isOwn ? nestTransport(nest, { bootstrap }, options) : new NestTransport({ bootstrap }, options)
+const strategy = nestTransport(nest, { bootstrap }, options)
 const app = await NestFactory.createMicroservice(Application, { strategy, logger: false })
-if (isOwn) app.useGlobalInterceptors(strategy.errorInterceptor)
+app.useGlobalInterceptors(strategy.errorInterceptor)
 await app.listen()
 
 const client = isOwn
@@ -82,7 +81,7 @@ client.subscribeToResponseOf('nest-prices')
 await client.connect()
 await lastValueFrom(client.emit('nest-orders', { key: 'customer-7', value: { item: 'a kettle' } }))
 await handled
-for (const value of [...(isOwn ? ['malformed', 'unwanted'] : []), Buffer.from('089601', 'hex')])
+for (const value of ['malformed', 'unwanted', Buffer.from('089601', 'hex')])
   await lastValueFrom(client.emit('nest-readings', { value }))
 // The reply to this request cannot be sent, because its topic has no such partition.
 const headers = { kafka_correlationId: 'c', kafka_replyTopic: 'nest-prices.reply', kafka_replyPartition: '7' }

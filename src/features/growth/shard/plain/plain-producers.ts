@@ -141,7 +141,7 @@ export class PlainProducers implements ShardPart {
   }
 }
 
-/** A broker without `relayedStrays` does not know the question, and refuses strays. */
+/** A broker of Apache Kafka does not know the question, and relays nothing. */
 function askLeaderOf(host: FeatureHost, toLeaders: Brokers): AskLeader {
   const control = host.control<GrowthControlCalls>()
   return async (brokerId, topicId) => {

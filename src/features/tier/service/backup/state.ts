@@ -68,7 +68,7 @@ export interface ClusterState {
   readonly users: readonly string[]
   /**
    * These are the users' credentials, encrypted by sealed-keys.ts and encoded as base64. It is null if the broker had
-   * no `millrace.state.secret`, or lacked `scramKeys`.
+   * no `millrace.state.secret`, or was Apache Kafka.
    */
   readonly sealedKeys: string | null
 }

@@ -1,0 +1,43 @@
+// What a handshake or a registration tells of its sender.
+import { expect, test } from 'vitest'
+import {
+  GENERATION,
+  HANDSHAKE_TAGS,
+  isMillraceHandshake,
+  nodesWithoutExtensions,
+  softwareWithoutExtensions,
+  whyTooOld,
+} from '../../../src/base/model/peers.ts'
+
+const range = (name: string, min: number, max: number) => ({ name, minSupportedVersion: min, maxSupportedVersion: max })
+const KAFKA = [range('metadata.version', 7, 33)]
+const BEFORE_GENERATIONS = [range('metadata.version', 25, 33)]
+const ofGeneration = (generation: number) => [...BEFORE_GENERATIONS, range(GENERATION.name, 0, generation)]
+const RETIRED = 'a release of millrace before 0.6.0'
+
+test('a broker is millrace only if its handshake has the generation', () => {
+  expect([isMillraceHandshake(HANDSHAKE_TAGS), isMillraceHandshake({})]).toEqual([true, false])
+})
+
+test.each([
+  ['Apache Kafka', KAFKA, 'Apache Kafka', false],
+  ['a release before 0.4.0', BEFORE_GENERATIONS, RETIRED, true],
+  ['0.5.0', ofGeneration(2), RETIRED, true],
+  ['0.6.0', ofGeneration(3), null, false],
+  ['this release', ofGeneration(GENERATION.maxVersion), null, false],
+  ['a later release', ofGeneration(GENERATION.maxVersion + 1), null, false],
+  ['a node that has not registered', [], null, false],
+])('the registration of %s', (_, features, software, isRefused) => {
+  expect(softwareWithoutExtensions(features)).toBe(software)
+  expect(whyTooOld(4, features) !== null).toBe(isRefused)
+})
+
+test('a cluster lacks the extensions on its brokers, and on the named controllers, that lack them', () => {
+  const brokers = [KAFKA, ofGeneration(2), ofGeneration(3)].map((features, id) => ({ id, features }))
+  const controllers = new Map([7, 8].map((id) => [id, { features: KAFKA }]))
+  expect(nodesWithoutExtensions({ brokers: { all: () => brokers }, controllers }, [8, 9])).toEqual([
+    { id: 0, role: 'Broker', software: 'Apache Kafka' },
+    { id: 1, role: 'Broker', software: RETIRED },
+    { id: 8, role: 'Controller', software: 'Apache Kafka' },
+  ])
+})
