@@ -129,7 +129,9 @@ test.each(['C:\\kafka\\data', '.\\temp', 'C:\\temp\\', 'C:\\users', 'logs\\kafka
     writeFileSync(file, `log.dirs=${path}\nnum.partitions=3\n`)
     const { code, stderr } = await run(millraceCommand(['start', file]), on('win32'))
     expect(code).not.toBe(0)
-    expect(stderr).toContain(`${file}:1: a single backslash begins an escape: write a path as C:/data or C:\\\\data`)
+    expect(stderr).toContain(
+      `${file}:1: has a single backslash, which begins an escape: write a path as C:/data or C:\\\\data`,
+    )
   },
 )
 

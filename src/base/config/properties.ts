@@ -2,6 +2,7 @@
 // escapes.
 //
 // Pure. Pairs are returned in the file's order, repeated keys included. The caller decides which of them counts.
+import { decodeText, LineError } from '../lib/utf8-text.ts'
 
 export interface Property {
   readonly key: string
@@ -10,19 +11,16 @@ export interface Property {
   readonly line: number
 }
 
-/**
- * The text is not a valid .properties file. Java knows one such case: a `\u` without four hexadecimal digits after it.
- */
-export class PropertiesError extends Error {
-  override name = 'PropertiesError'
-  readonly line: number
-
-  constructor(line: number, problem: string) {
-    super(problem)
-    this.line = line
-  }
+/** Throws a `LineError` at a key or a value that is not UTF-8. */
+export function decodeProperties(bytes: Uint8Array): string {
+  return decodeText(bytes, (text) => {
+    const lines: string[] = []
+    for (const { content, line } of logicalLines(text)) lines[line - 1] = content
+    return lines.join('\n')
+  })
 }
 
+/** Throws a `LineError` in the one case that Java knows: a `\u` without four hexadecimal digits after it. */
 export function parseProperties(text: string): Property[] {
   return logicalLines(text).map(({ content, line }) => {
     const { key, value } = splitPair(content)
@@ -38,7 +36,7 @@ export function requireEscapedPaths(text: string): void {
   for (const { content, line } of logicalLines(text)) {
     const value = splitPair(content).value.replaceAll('\\\\', '/')
     if (/(^|[\s,=:])([A-Za-z]:|\.\.?)\\|\\(?![tnrfu])\w/.test(value)) {
-      throw new PropertiesError(line, 'a single backslash begins an escape: write a path as C:/data or C:\\\\data')
+      throw new LineError(line, 'has a single backslash, which begins an escape: write a path as C:/data or C:\\\\data')
     }
   }
 }
@@ -93,7 +91,7 @@ const CONTROL_ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r:
 function withoutEscapes(text: string, line: number): string {
   return text.replace(/\\u([0-9a-fA-F]{4})|\\(.)/gs, (sequence, hexadecimal?: string, character = '') => {
     if (hexadecimal !== undefined) return String.fromCharCode(Number.parseInt(hexadecimal, 16))
-    if (character === 'u') throw new PropertiesError(line, `${sequence} needs four hexadecimal digits`)
+    if (character === 'u') throw new LineError(line, `has a ${sequence} that needs four hexadecimal digits`)
     return CONTROL_ESCAPES[character] ?? character
   })
 }

@@ -1,8 +1,8 @@
-// Reads a settings file: Java's .properties format, of bounded size, in the encodings that such files are saved in.
+// Reads a settings file: Java's .properties format in UTF-8, of bounded size.
 import { closeSync, openSync, readSync } from 'node:fs'
 import { isWindows } from '../lib/platform.ts'
-import { PropertiesError, parseProperties, requireEscapedPaths } from './properties.ts'
-import { decodeSettings } from './settings-text.ts'
+import { LineError } from '../lib/utf8-text.ts'
+import { decodeProperties, parseProperties, requireEscapedPaths } from './properties.ts'
 import type { Given } from './values.ts'
 
 /** Settings are some kilobytes, with certificates among them some more. */
@@ -10,20 +10,20 @@ const FILE_BYTES_MAX = 1_048_576
 
 export function readSettingsFile(file: string, problems: string[], warnings: string[]): Given[] {
   try {
-    const { text, latinLines } = decodeSettings(readBytes(file))
-    for (const line of latinLines) {
-      warnings.push(`${file}:${line} is not UTF-8: it is read as ISO-8859-1, as Apache Kafka reads it`)
-    }
+    const text = decodeProperties(readBytes(file))
     if (isWindows) requireEscapedPaths(text)
     const properties = parseProperties(text)
     if (properties.length === 0) warnings.push(`${file} has no settings: all have their defaults`)
     return properties.map(({ key, value, line }) => ({ key, text: value, source: `${file}:${line}` }))
   } catch (error) {
-    const isOfLine = error instanceof PropertiesError
-    const { message } = error as Error
-    problems.push(isOfLine ? `${file}:${error.line}: ${message}` : `${file} cannot be read: ${message}`)
+    problems.push(whyUnreadable(file, error))
     return []
   }
+}
+
+export function whyUnreadable(file: string, error: unknown): string {
+  if (error instanceof LineError) return `${file}:${error.line}: ${error.problem}`
+  return `${file} cannot be read: ${(error as Error).message}`
 }
 
 /** Reads a file of bounded size. The size of a pipe or a device is not known before it is read. */

@@ -57,12 +57,12 @@ export function parseStore(bytes: Buffer, passwords: Passwords): StoreContents {
     if (!isUniversal(first, Tag.Integer)) return { certificates: [certificateOf(bytes)], keys: [] }
     if (first!.value === '\x03' && isUniversal(second, Tag.Sequence)) return readPkcs12(file, passwords)
   }
-  // PEM is ASCII, so without the zero bytes it reads the same in UTF-16.
-  const text = bytes
-    .toString('latin1')
-    .replaceAll('\0', '')
-    .replace(/\xef\xbb\xbf|\xff\xfe|\xfe\xff/g, '')
-  if (!text.includes('-----')) throw new StoreError('is neither PEM, PKCS#12 nor JKS')
+  // PEM is ASCII, and the text around its blocks may be anything.
+  const text = new TextDecoder().decode(bytes)
+  if (!text.includes('-----')) {
+    const hint = bytes.includes(0) ? ': if it is PEM in UTF-16, save it as UTF-8' : ''
+    throw new StoreError(`is neither PEM, PKCS#12 nor JKS${hint}`)
+  }
   return readPem(text, passwords)
 }
 

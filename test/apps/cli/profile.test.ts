@@ -77,10 +77,17 @@ test('a profile is private, and is replaced only by a valid one', async () => {
   expect(chosen({ profile: 'prod' })).toContain('other users can read it')
 })
 
+test.each(['utf16le', 'latin1'] as const)('a file in %s makes no profile', async (encoding) => {
+  writeFileSync(source, TEXT, encoding)
+  expect(await millrace(`profile add other --from ${source}`)).toEqual([
+    'exit 1',
+    expect.stringMatching(/:\d: is not UTF-8/),
+  ])
+})
+
 test.each<[string, string | Buffer]>([
   ['a byte order mark and CRLF', `\ufeff${TEXT.replaceAll('\n', '\r\n')}`],
-  ['UTF-16', Buffer.from(`\ufeff${TEXT}`, 'utf16le')],
-  ['ISO-8859-1', Buffer.from(TEXT, 'latin1')],
+  ['comments of ISO-8859-1', Buffer.concat([Buffer.from('# Mühle\n', 'latin1'), Buffer.from(TEXT)])],
 ])('a file in %s makes the same profile', async (_, content) => {
   writeFileSync(source, content)
   expect((await millrace(`profile add copy --from ${source} --replace`))[0]).toBe('exit 0')

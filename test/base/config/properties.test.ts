@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { PropertiesError, parseProperties, requireEscapedPaths } from '../../../src/base/config/properties.ts'
+import { parseProperties, requireEscapedPaths } from '../../../src/base/config/properties.ts'
+import { LineError } from '../../../src/base/lib/utf8-text.ts'
 
 function pairs(text: string): string[][] {
   return parseProperties(text).map(({ key, value }) => [key, value])
@@ -61,7 +62,7 @@ test('a backslash at the very end is dropped, alone it is nothing', () => {
 
 test('an unfinished code unit is rejected with its line', () => {
   const refused = () => parseProperties('a=1\nb=\\u12g4')
-  expect(refused).toThrow(PropertiesError)
+  expect(refused).toThrow(LineError)
   expect(refused).toThrow(expect.objectContaining({ line: 2 }))
 })
 

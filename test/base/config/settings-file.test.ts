@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
@@ -22,10 +22,7 @@ test.each([
   ['UTF-8', Buffer.from(text)],
   ['UTF-8 with a mark', Buffer.from(`\uFEFF${text}`)],
   ['UTF-8 whose comment is ISO-8859-1', Buffer.concat([Buffer.from('# Für\n', 'latin1'), Buffer.from(text)])],
-  ['UTF-16 with a mark', Buffer.from(`\uFEFF${text}`, 'utf16le')],
-  ['UTF-16 with a mark, big-endian', bigEndian(`\uFEFF${text}`)],
-  ['UTF-16', Buffer.from(text, 'utf16le')],
-  ['UTF-16, big-endian', bigEndian(text)],
+  ['UTF-8 whose comment has a zero byte', Buffer.from(`! \0\n${text}`)],
   ['ASCII with \\u', Buffer.from('log.dirs=/srv/donn\\u00e9es\nnum.partitions=4')],
   ['two files joined, each with a mark', Buffer.from('\uFEFFnum.partitions=4\n\uFEFFlog.dirs=/srv/données')],
   ['lines that end in CR alone', Buffer.from(text.replaceAll('\r\n', '\r'))],
@@ -37,22 +34,24 @@ test.each([
   expect(warnings).toEqual([])
 })
 
-test('a line that is not UTF-8 is read as ISO-8859-1, as Java does, with a warning', () => {
-  const { settings, warnings } = load(Buffer.from(text, 'latin1'))
-  expect(settings['log.dirs']).toEqual([resolve('/srv/données')])
-  expect(warnings).toEqual(['FILE:2 is not UTF-8: it is read as ISO-8859-1, as Apache Kafka reads it'])
-})
+const WIDE = 'is not UTF-8, but has zero bytes as in UTF-16: save the file as UTF-8'
 
 test.each([
-  ['Windows-1252', Buffer.from('node.id=1\nlog.dirs=/srv/Mills\x92s', 'latin1'), /:2: is neither UTF-8 nor ISO-8859-1/],
-  ['UTF-32', Buffer.from('#\0\0\0\n\0\0\0'), /:1: has zero bytes, as in UTF-32/],
+  ['ISO-8859-1', Buffer.from(text, 'latin1'), ':2: is not UTF-8: save the file as UTF-8'],
+  ['Windows-1252', Buffer.from('node.id=1\nlog.dirs=/srv/Mills\x92s', 'latin1'), ':2: is not UTF-8:'],
+  ['ISO-8859-1 in a continued line with #', Buffer.from('log.dirs=/srv/\\\n#\xe9', 'latin1'), ':1: is not UTF-8:'],
+  ['UTF-16 with a mark', Buffer.from(`\uFEFF${text}`, 'utf16le'), `:1: ${WIDE}`],
+  ['UTF-16 with a mark, big-endian', bigEndian(`\uFEFF${text}`), `:1: ${WIDE}`],
+  ['UTF-16', Buffer.from(text, 'utf16le'), `:2: ${WIDE}`],
+  ['UTF-16, big-endian', bigEndian(text), `:1: ${WIDE}`],
+  ['UTF-32', Buffer.from('#\0\0\0\n\0\0\0'), `:2: ${WIDE}`],
   [
     'UTF-8 to which PowerShell has added a line',
     Buffer.concat([Buffer.from('node.id=1\n'), Buffer.from('num.partitions=4\r\n', 'utf16le')]),
-    /:2: has zero bytes, as in UTF-32 or where a part is UTF-16: save the file as UTF-8/,
+    `:2: ${WIDE}`,
   ],
 ])('%s is refused by name', (_, content, words) => {
-  expect(() => load(content)).toThrow(words)
+  expect(() => load(content)).toThrow(file + words)
 })
 
 test('a file without settings is pointed out, for then all have their defaults', () => {
@@ -63,21 +62,25 @@ test('a key in other letters is an error that names the right one', () => {
   expect(() => load('Log.Dirs=/data')).toThrow('is unknown; did you mean log.dirs?')
 })
 
-test('a directory that was made when the file was read or saved in another encoding stays in use', () => {
-  const misreadBy = {
-    'Apache Kafka': 'donnÃ©es',
-    'an earlier millrace': 'donn\uFFFDes',
-    macOS: 'données'.normalize('NFD'),
-  }
-  for (const [who, name] of Object.entries(misreadBy)) {
-    mkdirSync(join(folder, name))
-    const { settings, warnings } = load(`log.dirs=${withSlashes(folder)}/données`)
-    expect(settings['log.dirs'], who).toEqual([join(folder, name)])
-    expect(warnings).toEqual([
-      `log.dirs names ${join('FOLDER', 'données')}, but the data is in ${join('FOLDER', name)}: rename that while no broker runs`,
-    ])
-    rmSync(join(folder, name), { recursive: true })
-  }
+test.each([
+  ['Apache Kafka', 'donnÃ©es'],
+  ['the first release', 'donn\uFFFDes'],
+  // On macOS both forms name one directory.
+  ...(process.platform === 'darwin' ? [] : [['a copy from macOS', 'données'.normalize('NFD')]]),
+])('a node does not begin empty beside the directory that %s has made', (_, name) => {
+  const root = mkdtempSync(join(folder, 'data-'))
+  const [named, used] = [join(root, 'données'), join(root, name!)]
+  const refusal = `but ${used} exists, whose name differs only in its encoding: while no broker runs, rename that to ${named}`
+  const loadWith = (key: string) => () => load(`${key}=${withSlashes(named)}`)
+  mkdirSync(used)
+  writeFileSync(join(used, 'meta.properties'), '')
+  for (const key of ['log.dirs', 'log.dir', 'metadata.log.dir']) expect(loadWith(key)).toThrow(refusal)
+
+  mkdirSync(named)
+  expect(loadWith('log.dirs')).toThrow(refusal)
+
+  renameSync(join(used, 'meta.properties'), join(named, 'meta.properties'))
+  expect(loadWith('log.dirs')()).toMatchObject({ settings: { 'log.dirs': [named] }, warnings: [] })
 })
 
 test('a directory whose name a shell would have changed is pointed out', () => {

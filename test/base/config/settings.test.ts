@@ -85,7 +85,7 @@ test('a file that is missing or malformed is an error that names it', () => {
   const missing = () => loadSettings({ file: 'no-such.properties', overrides: [] }, machine)
   expect(missing).toThrow(/^no-such\.properties cannot be read: ENOENT/)
   const { file, load } = loadFile('node.id=1\nlog.dirs=\\u12')
-  expect(load).toThrow(`${file}:2: \\u needs four hexadecimal digits`)
+  expect(load).toThrow(`${file}:2: has a \\u that needs four hexadecimal digits`)
 })
 
 const keyOf = (override: string) => override.split('=')[0]

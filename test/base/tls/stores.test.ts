@@ -9,7 +9,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import type { StoreSettings, TlsSettings } from '../../../src/base/config/security/security-settings.ts'
 import { createAuthority, issueCertificate } from '../../../src/base/tls/issue.ts'
 import { loadTlsOptions } from '../../../src/base/tls/options.ts'
-import { readKeystore, readTruststore } from '../../../src/base/tls/stores.ts'
+import { parseStore, readKeystore, readTruststore } from '../../../src/base/tls/stores.ts'
 import { TestAuthority } from '../../kit/certificates.ts'
 import { seededIntegers } from '../../kit/random.ts'
 import { hasProgram } from '../../kit/run.ts'
@@ -43,7 +43,7 @@ describe('PEM', () => {
       'CRLF and a byte order mark before each file',
       [node.key, expected.cert].map((part) => `\ufeff${part.replaceAll('\n', '\r\n')}`).join(''),
     ],
-    ['UTF-16', Buffer.from(`\ufeff${pem}`, 'utf16le')],
+    ['ISO-8859-1 before its blocks', Buffer.from(`friendlyName: Mühle\n${pem}`, 'latin1')],
     ['no line ends', pem.replaceAll('\n', '')],
     ['spaces for line ends', pem.replaceAll('\n', ' ')],
     ['\\n for line ends', pem.replaceAll('\n', '\\n')],
@@ -215,4 +215,9 @@ withOpenSsl('an issued certificate passes the strict checks of OpenSSL, for both
   )
   for (const host of ['', 'a b', 'a/b', 'a:9092', '1.2.3'])
     expect(() => authority.issue('a', { hosts: [host] })).toThrow('neither a host name')
+})
+
+test('PEM in UTF-16 is refused with the cause', () => {
+  const bytes = Buffer.from('\ufeff-----BEGIN CERTIFICATE-----', 'utf16le')
+  expect(() => parseStore(bytes, { password: null, keyPassword: null })).toThrow('in UTF-16, save it as UTF-8')
 })

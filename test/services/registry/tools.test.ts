@@ -61,12 +61,14 @@ test('schemas are registered, checked, listed, shown and deleted', async () => {
   ).toEqual(['exit 1', "! millrace: Subject 's' not found. (40401)"])
 })
 
-test('a file gives the same schema in any encoding, or is refused with the cause', async () => {
+test('a file gives the same schema with a byte order mark, and in another encoding is refused with the cause', async () => {
   const text = `${record([{ name: 'city', type: 'string', default: 'Köln' }])}\r\n`
   const first = await run('schema register saved -', text)
-  for (const encoding of ['utf8', 'utf16le'] as const)
-    expect(await run('schema register saved -', Buffer.from(`\ufeff${text}`, encoding))).toEqual(first)
-  expect((await run('schema register saved -', Buffer.from(text, 'latin1')))[1]).toContain('line 1 is not UTF-8')
+  expect(await run('schema register saved -', `\ufeff${text}`)).toEqual(first)
+  for (const encoding of ['latin1', 'utf16le'] as const)
+    expect((await run('schema register saved -', Buffer.from(text, encoding)))[1]).toContain('line 1 is not UTF-8')
+  const commented = Buffer.from('// Mühle\nsyntax = "proto3"; /* für */ message A {}', 'latin1')
+  expect((await run('schema register commented -', commented))[0]).toBe('exit 0')
 })
 
 test('JSON is encoded and decoded in each format, and a pipe gets the stored bytes unless it asks', async () => {

@@ -4,9 +4,8 @@
 // it a type.
 import type * as Yaml from 'yaml'
 import { KnownNames } from '../../../base/config/names.ts'
-import { PropertiesError } from '../../../base/config/properties.ts'
-import { readBytes } from '../../../base/config/settings-file.ts'
-import { decodeSettings } from '../../../base/config/settings-text.ts'
+import { readBytes, whyUnreadable } from '../../../base/config/settings-file.ts'
+import { decodeText } from '../../../base/lib/utf8-text.ts'
 import { shownText } from '../table.ts'
 import { InputError } from '../terminal.ts'
 
@@ -101,7 +100,7 @@ export async function readYaml(file: string): Promise<Value> {
   const lineCounter = new yaml.LineCounter()
   // The library's check for duplicate keys takes quadratic time.
   const options = { schema: 'failsafe', lineCounter, prettyErrors: false, uniqueKeys: false, merge: false }
-  const text = textOf(file)
+  const text = textOf(file, new yaml.Lexer())
   const document = yaml.parseDocument(text, options)
   const sourceAt = (offset = 0) => `${file}:${Math.max(1, lineCounter.linePos(offset).line)}`
   const root = new Value(sourceAt(), 'the file', null)
@@ -157,13 +156,13 @@ export async function readYaml(file: string): Promise<Value> {
   return convert(document.contents, root, 0)
 }
 
-function textOf(file: string): string {
+function textOf(file: string, lexer: Yaml.Lexer): string {
+  const withLineFeeds = (text: string) => text.replace(/\r\n?/g, '\n')
+  const withoutComments = (text: string) =>
+    Array.from(lexer.lex(withLineFeeds(text)), (token) => (token.startsWith('#') ? '' : token)).join('')
   try {
-    const { text, latinLines } = decodeSettings(readBytes(file))
-    if (latinLines.length > 0) throw new PropertiesError(latinLines[0]!, 'is not UTF-8: save the file as UTF-8')
-    return text.replace(/\r\n?/g, '\n')
+    return withLineFeeds(decodeText(readBytes(file), withoutComments))
   } catch (error) {
-    const place = error instanceof PropertiesError ? `${file}:${error.line}:` : `${file} cannot be read:`
-    throw new InputError(`${place} ${(error as Error).message}`)
+    throw new InputError(whyUnreadable(file, error))
   }
 }

@@ -52,7 +52,7 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
     .option('-p, --partition <number>', 'produce to this partition (default: chosen by the key)', parsePartition)
     .option('-H, --header <name=value>', 'add a header to each record; may be repeated', collectHeader)
     .option('--json', 'read each line as a JSON record, as `consume --json` prints it')
-    .option('--raw', 'keep every byte except line feeds, including a byte order mark and the CR of CRLF')
+    .option('--raw', 'keep every byte except line feeds: what is not UTF-8, a byte order mark and the CR of CRLF')
     .addOption(new Option('-K, --key <text>', 'the key of every record').conflicts(['keySeparator', 'json']))
     .addOption(
       new Option(

@@ -1,9 +1,9 @@
-// Reads a schema from a file, in whichever encoding it was saved, and tells its format.
+// Reads a schema from a file in UTF-8, and tells its format.
 import { createReadStream } from 'node:fs'
 import { extname } from 'node:path'
 import type { Readable } from 'node:stream'
-import { decodeSettings } from '../../../base/config/settings-text.ts'
 import { boundedBytes } from '../../../base/lib/bounded-bytes.ts'
+import { decodeText, withoutSlashComments } from '../../../base/lib/utf8-text.ts'
 import { InputError } from '../terminal.ts'
 
 const FILE_BYTES_MAX = 4 << 20
@@ -13,12 +13,8 @@ const BY_EXTENSION: Readonly<Record<string, string>> = { '.avsc': 'AVRO', '.prot
 export async function readSchemaFile(path: string, type: string | undefined, input: Readable | undefined) {
   let schema: string
   try {
-    const { text, latinLines } = decodeSettings(
-      await boundedBytes(path === '-' ? input! : createReadStream(path), FILE_BYTES_MAX),
-    )
-    // A wrongly read default would stay in the registry.
-    if (latinLines.length > 0) throw new Error(`line ${latinLines[0]} is not UTF-8: save the file as UTF-8`)
-    schema = text
+    const bytes = await boundedBytes(path === '-' ? input! : createReadStream(path), FILE_BYTES_MAX)
+    schema = decodeText(bytes, withoutSlashComments)
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     throw new InputError(`${path} cannot be read: ${code ?? message}`)

@@ -4,6 +4,7 @@ import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'
 import { boundedBytes } from '../../../base/lib/bounded-bytes.ts'
+import { decodeText } from '../../../base/lib/utf8-text.ts'
 import { InputError, type RecordStreams } from '../terminal.ts'
 
 const BYTES_MAX = 4096
@@ -32,12 +33,11 @@ export function askSecret(prompt: string): Promise<string> {
 
 /** A byte order mark and one line end are not part of the password. */
 async function passwordOf(input: Readable, source: string): Promise<string> {
-  const bytes = await boundedBytes(input, BYTES_MAX).catch(({ code, message }) => {
-    throw new InputError(`no password can be read from ${source}: ${code ?? message}`)
-  })
-  const text = new TextDecoder().decode(bytes)
-  if (/[\0\ufffd]/.test(text))
-    throw new InputError(`the password from ${source} is not UTF-8: save it in that encoding`)
+  const text = await boundedBytes(input, BYTES_MAX)
+    .then(decodeText)
+    .catch(({ code, message }) => {
+      throw new InputError(`no password can be read from ${source}: ${code ?? message}`)
+    })
   return checked(text.replace(/\r?\n$/, ''), source)
 }
 

@@ -10,7 +10,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { parseProperties } from '../../../base/config/properties.ts'
+import { decodeProperties, parseProperties } from '../../../base/config/properties.ts'
 import { DAY_MS } from '../../../base/lib/units.ts'
 import { createAuthority, type Issued, issueCertificate } from '../../../base/tls/issue.ts'
 import { InputError } from '../terminal.ts'
@@ -165,7 +165,9 @@ export class TlsFolder {
   }
 
   #setting(file: string, name: string): string {
-    const value = parseProperties(readText(this.#pathOf(file))).findLast(({ key }) => key === name)?.value
+    const value = parseProperties(readText(this.#pathOf(file), decodeProperties)).findLast(
+      ({ key }) => key === name,
+    )?.value
     if (value === undefined) throw new InputError(`${this.#pathOf(file)} has no ${name}`)
     return value
   }
@@ -207,8 +209,9 @@ function readCertificate(path: string): X509Certificate {
   return explaining(`${path} has no certificate`, () => new X509Certificate(text))
 }
 
-function readText(path: string): string {
-  return explaining(`${path} cannot be read`, () => readFileSync(path, 'utf8'))
+/** PEM is ASCII, and the text around its blocks may be anything. */
+function readText(path: string, decode = (bytes: Buffer) => new TextDecoder().decode(bytes)): string {
+  return explaining(`${path} cannot be read`, () => decode(readFileSync(path)))
 }
 
 function writeNew(path: string, text: string): void {

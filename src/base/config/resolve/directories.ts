@@ -1,8 +1,8 @@
 // Resolves log.dirs, or else log.dir, and metadata.log.dir to absolute paths.
 //
-// It touches the disk only for names beyond ASCII, to see which spelling exists.
+// It touches the disk only for names beyond ASCII, so that no node begins empty beside its data.
 import { existsSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { Values } from '../definitions.ts'
 import type { Report } from '../report.ts'
 
@@ -23,25 +23,28 @@ export function resolveMetadataDirectory(values: Values, report: Report): string
   return name === null || name === '' ? null : resolveDirectory(name, 'metadata.log.dir', report)
 }
 
-function resolveDirectory(name: string, key: string, report: Report): string {
+function resolveDirectory(name: string, key: keyof Values, report: Report): string {
   const directory = resolve(name)
   if (LIKELY_MISTAKE.test(name)) report.warn(`${key} is taken as it is written: the data is in ${directory}`)
-  return directoryInUse(directory, key, report)
+  const used = /[^\0-\x7f]/.test(directory) ? dataBeside(directory) : undefined
+  if (used !== undefined) {
+    const step = `while no broker runs, rename that to ${directory}`
+    report.problem(key, `has no data, but ${used} exists, whose name differs only in its encoding: ${step}`)
+  }
+  return directory
 }
 
-/** Returns the directory of that name, or an existing one whose name has the same accents in another encoding. */
-function directoryInUse(directory: string, key: string, report: Report): string {
-  if (/^[\0-\x7f]*$/.test(directory) || existsSync(directory)) return directory
-  const used = otherSpellings(directory).find((name) => existsSync(name))
-  if (used === undefined) return directory
-  report.warn(`${key} names ${directory}, but the data is in ${used}: rename that while no broker runs`)
-  return used
-}
-
-function otherSpellings(name: string): string[] {
-  // Apache Kafka reads every settings file as ISO-8859-1, and millrace once read each as UTF-8.
-  const misread = [Buffer.from(name).toString('latin1')]
-  if (/^[\0-\xff]*$/.test(name)) misread.push(Buffer.from(name, 'latin1').toString())
-  // macOS stores accents as characters of their own.
-  return [...misread, name.normalize('NFC'), name.normalize('NFD')]
+/** Returns where Apache Kafka or an earlier release has put the data for the same setting, if that is elsewhere. */
+function dataBeside(directory: string): string | undefined {
+  const spellings = [
+    // Apache Kafka reads every settings file as ISO-8859-1, and the first release read each as UTF-8.
+    Buffer.from(directory).toString('latin1'),
+    ...(/^[\0-\xff]*$/.test(directory) ? [Buffer.from(directory, 'latin1').toString()] : []),
+    // macOS stores accents as characters of their own.
+    directory.normalize('NFC'),
+    directory.normalize('NFD'),
+  ]
+  const isOnlyIn = (other: string, name: string) => existsSync(join(other, name)) && !existsSync(join(directory, name))
+  // Somebody may have made the directory, without moving the data into it.
+  return spellings.find((other) => isOnlyIn(other, '.') || isOnlyIn(other, 'meta.properties'))
 }

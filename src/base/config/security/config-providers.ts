@@ -5,10 +5,10 @@
 import { realpathSync } from 'node:fs'
 import { basename, join, sep } from 'node:path'
 import { linearPattern } from '../../lib/linear-pattern.ts'
+import { decodeText } from '../../lib/utf8-text.ts'
 import type { Environment } from '../environment.ts'
-import { parseProperties } from '../properties.ts'
+import { decodeProperties, parseProperties } from '../properties.ts'
 import { readBytes } from '../settings-file.ts'
-import { decodeSettings } from '../settings-text.ts'
 import type { Given } from '../values.ts'
 
 /** The colon of a drive, as in `C:\secrets`, does not end a path. */
@@ -62,13 +62,13 @@ function provide(
       )
     }
     case `${PACKAGE}FileConfigProvider`: {
-      const properties = parseProperties(readAllowed(path, setting('param.allowed.paths')))
+      const properties = parseProperties(readAllowed(path, setting('param.allowed.paths'), decodeProperties))
       return properties.findLast((property) => property.key === key)?.value ?? missing(`${path} has no ${key}`)
     }
     case `${PACKAGE}DirectoryConfigProvider`:
       if (basename(key) !== key) throw new Error(`${key} is not the name of a file in ${path}`)
       // An editor ends the file with a newline, which would break a JAAS text in the middle of a quoted value.
-      return readAllowed(join(path, key), setting('param.allowed.paths')).replace(/\r?\n$/, '')
+      return readAllowed(join(path, key), setting('param.allowed.paths'), decodeText).replace(/\r?\n$/, '')
     default:
       throw new Error(
         `config.providers.${name}.class is none of FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider in ${PACKAGE.slice(0, -1)}`,
@@ -76,12 +76,12 @@ function provide(
   }
 }
 
-function readAllowed(file: string, allowedPaths: string): string {
+function readAllowed(file: string, allowedPaths: string, decode: (bytes: Buffer) => string): string {
   const isWithin = (allowed: string) => `${realpathSync(file)}${sep}`.startsWith(join(realpathSync(allowed), sep))
   if (allowedPaths !== '' && !listOf(allowedPaths).some(isWithin))
     throw new Error(`allowed.paths does not allow ${file}`)
   try {
-    return decodeSettings(readBytes(file)).text
+    return decode(readBytes(file))
   } catch (error) {
     throw new Error(`${file} cannot be read: ${(error as Error).message}`)
   }

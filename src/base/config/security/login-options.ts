@@ -1,6 +1,7 @@
 // Finds the JAAS options of a mechanism: in `sasl.jaas.config`, or else in the file that KAFKA_OPTS names.
+
+import { decodeText, withoutSlashComments } from '../../lib/utf8-text.ts'
 import { readBytes } from '../settings-file.ts'
-import { decodeSettings } from '../settings-text.ts'
 import { LOGIN_MODULES } from './classes.ts'
 import { type LoginModule, parseJaasFile, parseJaasText } from './jaas.ts'
 import { resolveClientTls } from './resolve-tls.ts'
@@ -66,7 +67,7 @@ function optionsInFile(
   mechanism: SaslMechanism,
   sections: readonly string[],
 ): ReadonlyMap<string, string> {
-  const all = parseJaasFile(decodeSettings(readBytes(file)).text)
+  const all = parseJaasFile(decodeText(readBytes(file), withoutSlashComments))
   const modules = sections.map((name) => all.get(name)).find((section) => section !== undefined) ?? []
   // One section serves all mechanisms, and that of GSSAPI is refused where it is enabled.
   const options = optionsOf(

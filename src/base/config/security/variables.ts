@@ -1,6 +1,7 @@
 // Reads the environment variables of TLS and SASL that the usual rule does not cover, and finds those that have no
 // effect.
 import { resolve } from 'node:path'
+import { decodeText } from '../../lib/utf8-text.ts'
 import { factsOf, withoutListener } from '../given.ts'
 import { readBytes } from '../settings-file.ts'
 import type { Given } from '../values.ts'
@@ -32,7 +33,7 @@ export function securitySettingOf({ key: written, text, source }: Given): Given 
   const path = resolve(SECRETS_DIRECTORY, text.trim())
   try {
     const contents = readBytes(path)
-    return { key, text: key.endsWith('.location') ? path : contents.toString().trim(), source }
+    return { key, text: key.endsWith('.location') ? path : decodeText(contents).trim(), source }
   } catch (error) {
     // The message leaves the text out, which may be the password itself.
     const unresolved = `must name a file in ${SECRETS_DIRECTORY}, and that cannot be read: ${(error as Error).message.replaceAll(path, 'the file')}`

@@ -12,6 +12,7 @@ import { backoffMsAfter } from '../../lib/backoff.ts'
 import { boundedBytes } from '../../lib/bounded-bytes.ts'
 import type { Clock } from '../../lib/env.ts'
 import { TIMER_MS_MAX } from '../../lib/timers.ts'
+import { decodeText } from '../../lib/utf8-text.ts'
 import { askIssuer } from '../issuer-request.ts'
 import type { JwtVerdict } from './exchange.ts'
 
@@ -182,7 +183,7 @@ async function readKeys({ jwksUrl, issuerTls: tls }: JwtSettings): Promise<strin
   const url = new URL(jwksUrl)
   if (url.protocol === 'file:') {
     const file = process.getBuiltinModule('node:fs').createReadStream(fileURLToPath(url))
-    return new TextDecoder().decode(await boundedBytes(file, JWKS_BYTES_MAX))
+    return decodeText(await boundedBytes(file, JWKS_BYTES_MAX))
   }
   const { status, text } = await askIssuer(url, { tls, timeoutMs: FETCH_MS_MAX, bytesMax: JWKS_BYTES_MAX })
   if (status >= 300) throw new Error(`the server responded with status ${status}`)

@@ -21,7 +21,10 @@ const SAMPLE =
 test.each<[string, string | Buffer]>([
   ['a byte order mark and CRLF', `\ufeff${SAMPLE.replaceAll('\n', '\r\n')}`],
   ['CR', SAMPLE.replaceAll('\n', '\r')],
-  ['UTF-16', Buffer.from(`\ufeff${SAMPLE}`, 'utf16le')],
+  [
+    'comments in ISO-8859-1',
+    Buffer.from(`${Buffer.from(SAMPLE).toString('latin1').replaceAll('\n', ' # für\n')}`, 'latin1'),
+  ],
   ['trailing blanks', SAMPLE.replaceAll('\n', ' \t\n')],
   ['another case of an operation', SAMPLE.replace('Read', 'READ')],
 ])('a file with %s reads the same', async (_, content) => {
@@ -71,6 +74,9 @@ test.each<[string | Buffer, string]>([
   [acl('topic: a*'), "2: no topic can be named 'a*': for a prefix use prefixed"],
   [acl('topic: *'), '4: Alias cannot be an empty string'],
   [Buffer.from(acl('group: café'), 'latin1'), '4: is not UTF-8'],
+  [Buffer.from(acl('group: "a # café"'), 'latin1'), '4: is not UTF-8'],
+  [Buffer.from(`\ufeff${SAMPLE}`, 'utf16le'), '1: is not UTF-8, but has zero bytes as in UTF-16'],
+  [Buffer.from(SAMPLE, 'utf16le'), '1: is not UTF-8, but has zero bytes as in UTF-16'],
   ['quotas:\n  - {user: a, producer_byte_rate: 1}\n  - {user: a, consumer_byte_rate: 1}', '3: user=a is there twice'],
   ['topics: &a {b: *a}', '1: *a has no anchor'],
   [['a0: &a0 x', ...bomb].join('\n'), '17: with its aliases, the file has more than'],

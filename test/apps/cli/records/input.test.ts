@@ -13,23 +13,30 @@ describe('lines', () => {
   }
 
   test.each([
-    ['\x08\x00\n', ['\x08\x00']],
-    ['\x08\x00\n\x00\x01\n', ['\x08\x00', '\x00\x01']],
-    ['\x08\x0d\n', ['\x08\x0d']],
-    ['A\x00\nB', ['A\x00', 'B']],
-    ['\xef\xbb\xbf a \r\n\r\ncaf\xe9\r\nb\rc\r', [' a ', '', 'caf\xe9', 'b\rc']],
+    ['\x08\x01\r\n', ['\x08\x01']],
+    ['\xef\xbb\xbf a \r\n\r\ncaf\xc3\xa9\r\nb\rc\r', [' a ', '', 'caf\xc3\xa9', 'b\rc']],
     ['\xef\xbb\xbf', []],
   ])('%j has the lines %j', (input, lines) => expect(linesOf(input)).toEqual(lines))
 
   test.each(['\ufeffa\n', 'a\nb\n', '\nb\n', 'цена 5 €\r\n', 'no line feed'])('%j in UTF-16 is rejected', (text) => {
     const bytes = Buffer.from(text, 'utf16le')
-    expect(() => linesOf(bytes)).toThrow('the text is UTF-16')
-    expect(() => linesOf(bytes.swap16())).toThrow('the text is UTF-16')
+    expect(() => linesOf(bytes)).toThrow('line 1 is not UTF-8, but has zero bytes as in UTF-16')
+    expect(() => linesOf(bytes.swap16())).toThrow('line 1 is not UTF-8, but has zero bytes as in UTF-16')
   })
 
   test('other text that line feeds cannot split is rejected', () => {
     expect(() => linesOf('a\rb\r')).toThrow('the lines end with CR alone')
-    expect(() => linesOf('\xff\xfe\0\0a\0\0\0\n\0\0\0')).toThrow('the text is UTF-32')
+    expect(() => linesOf('\xff\xfe\0\0a\0\0\0\n\0\0\0')).toThrow('line 1 is not UTF-8')
+  })
+
+  test.each(['a\ncaf\xe9\n', 'a\n\x08\x00'])('%j needs --raw', (input) => {
+    expect(() => linesOf(input)).toThrow(/^line 2 is not UTF-8.*add --raw/)
+    expect(linesOf(input, true)).toHaveLength(2)
+  })
+
+  test('a character may lie across two reads', () => {
+    const lines = new Lines(false)
+    expect([...Buffer.from('\ufeffé€\r\n')].flatMap((byte) => [...lines.take(Buffer.of(byte))]).join()).toBe('é€')
   })
 
   test('raw lines keep every byte', () => {

@@ -32,14 +32,19 @@ test('lines become records of a new topic, and come back in order', async () => 
   ])
 })
 
-test('a byte order mark and CRLF are stripped, other bytes are kept, and UTF-16 is rejected', async () => {
+test('a byte order mark and CRLF are stripped, and what is not UTF-8 needs --raw', async () => {
   const input = [Buffer.concat([Buffer.from([0xef, 0xbb, 0xbf]), Buffer.from('a\r\nb\r\n'), Buffer.from([0xe9, 0x0a])])]
-  expect(await millrace('produce saved', { input })).toEqual(['exit 0', 'saved: 3 records written'])
+  const remedy = 'save it as UTF-8, or add --raw to keep its bytes'
+  expect(await millrace('produce saved', { input })).toEqual([
+    ...['exit 1', 'saved: 2 records written', `! millrace: line 3 is not UTF-8: ${remedy}`],
+  ])
+  await millrace('produce saved --raw', { input: [Buffer.from([0xe9, 0x0a])] })
   expect(await millrace('consume saved --until-end')).toEqual(['exit 0', 'a', 'b', '\xe9'])
   expect(await millrace('consume saved --until-end', { isShown: true })).toEqual(['exit 0', 'a', 'b', '\\xe9'])
   for (const text of ['\ufeffa\n', 'no mark\r\n']) {
     expect(await millrace('produce saved', { input: [Buffer.from(text, 'utf16le')] })).toEqual([
-      ...['exit 1', 'saved: 0 records written', '! millrace: the text is UTF-16: save it as UTF-8'],
+      ...['exit 1', 'saved: 0 records written'],
+      `! millrace: line 1 is not UTF-8, but has zero bytes as in UTF-16: ${remedy}`,
     ])
   }
 })

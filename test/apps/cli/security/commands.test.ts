@@ -149,6 +149,8 @@ test.each([
   [[], 'is empty'],
   [['one\ntwo\n'], 'has several lines'],
   [[Buffer.from('\ufeffsecret', 'utf16le')], 'is not UTF-8'],
+  [[Buffer.from('secret', 'utf16le')], 'as in UTF-16'],
+  [[Buffer.from('sécret', 'latin1')], 'is not UTF-8'],
   [['x'.repeat(5000)], 'more than 4096 bytes'],
 ])('an unusable password is refused (%#)', async (input, reason) => {
   expect(await admin('user add erin', { input })).toEqual(failure(reason))
