@@ -222,3 +222,11 @@ test('a topic that could lose schemas is refused until it is mended, and a delet
   expect((await rest.register('s', '"long"')).message).toContain('has been deleted')
   expect(await rest.codeOf('GET /schemas/ids/1')).toBe(200)
 })
+
+test('an escaped dot in a path is a subject, and does not lead to the config of all subjects', async () => {
+  const before = await rest.call('GET /config')
+  const headers = { 'content-type': 'application/json' }
+  const body = '{"compatibility":"FULL_TRANSITIVE"}'
+  expect((await send(rest.port, '/config/%2E', { method: 'PUT', headers, body })).status).toBe(200)
+  expect(await rest.call('GET /config')).toEqual(before)
+})
