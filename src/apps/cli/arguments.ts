@@ -1,17 +1,22 @@
 // Parsers for the arguments and options that several commands share.
 import { InvalidArgumentError } from 'commander'
 import { withoutCredentials, withoutValue } from '../../base/config/given.ts'
+import { instantOf } from '../../base/lib/instant.ts'
 import type { NamedValue } from '../../client/admin/configs.ts'
 import type { TopicChoice } from '../../client/partitions.ts'
 
-/** Parses an ISO 8601 date and time into milliseconds since 1970. */
+/** `Temporal` would also take a leap second, as the second before it. */
+const DATETIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d(?::[0-5]\d(?:\.\d{1,9})?)?)(Z|[+-]\d\d:\d\d)?$/
+
+/** Parses an ISO 8601 date and time into milliseconds since 1970. Without an offset it is in UTC. */
 export function parseDatetime(text: string): number {
-  const [, datetime, zone = 'Z'] =
-    /^(\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:\d\d)?$/.exec(text) ?? []
-  const timestampMs = Date.parse(`${datetime}${zone}`)
+  const [, datetime, zone = 'Z'] = DATETIME.exec(text) ?? []
+  if (datetime === undefined) throw new InvalidArgumentError('It is not a date and time like 2026-01-31T12:00:00Z.')
+  const instant = instantOf(datetime + zone)
+  if (instant === null) throw new InvalidArgumentError('That day or time does not exist.')
   // Negative timestamps have special meanings in ListOffsets.
-  if (!(timestampMs >= 0)) throw new InvalidArgumentError('It is not a date and time like 2026-01-31T12:00:00Z.')
-  return timestampMs
+  if (instant.epochMilliseconds < 0) throw new InvalidArgumentError('It is before 1970.')
+  return instant.epochMilliseconds
 }
 
 /** Parses `topic` or `topic:partition,...`. */

@@ -134,6 +134,10 @@ test.each([
     expect(() => parse('AVRO', of(type)).encode(JSON.stringify({ a }))).toThrow('Order.a must be a')
 })
 
+test('30 February is refused with the cause', () => {
+  expect(() => parse('AVRO', of(logical('int', 'date'))).encode('{"a":"2026-02-30"}')).toThrow('a date that exists')
+})
+
 test("a decimal's default has its bytes", () => {
   expect([...parse('AVRO', of(money, { default: '1' })).encode('{}')]).toEqual([2, 0x31])
 })

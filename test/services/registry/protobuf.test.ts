@@ -208,3 +208,13 @@ test('generated data of an accepted writer is read by its reader, with every fie
   expect(accepted).toBeGreaterThan(SEEDS / 4)
   expect(fields).toBeGreaterThan(accepted * 5)
 })
+
+test('a Timestamp on 30 February is refused with the cause', () => {
+  const schema = parse('PROTOBUF', of('repeated google.protobuf.Timestamp a = 1;'))
+  const leapDay = { a: ['2028-02-29T12:00:00Z'] }
+  const noDay = { a: ['2028-02-30T12:00:00Z'] }
+  expect(JSON.parse(schema.decode(Buffer.from(schema.encode(JSON.stringify(leapDay)))))).toEqual(leapDay)
+  expect(schema.encodeValue(leapDay)).toEqual(schema.encode(JSON.stringify(leapDay)))
+  expect(() => schema.encode(JSON.stringify(noDay))).toThrow('must be a time that exists')
+  expect(() => schema.encodeValue(noDay)).toThrow('must be a time that exists')
+})

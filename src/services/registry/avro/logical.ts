@@ -1,6 +1,7 @@
 // Converts Avro's logical types between the JSON that people read and write, and the underlying value. Nothing is
 // rounded. Pure.
 
+import { instantOf } from '../../../base/lib/instant.ts'
 import { guidText } from '../../../base/wire/schema-id.ts'
 import { digitsOf, isObject } from '../format/json.ts'
 import { bigDecimal, decimal } from './decimal.ts'
@@ -8,7 +9,8 @@ import type { Logical, Type } from './types.ts'
 
 const DAY_SECONDS = 86_400n
 const FRACTION_DIGITS: Readonly<Record<string, number>> = { millis: 3, micros: 6, nanos: 9 }
-const MOMENT = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)?$/
+/** `Temporal` would also take a leap second, as the second before it. */
+const MOMENT = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:[0-5]\d(?:\.\d{1,9})?)(Z|[+-]\d\d:\d\d)?$/
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 const DURATION_PARTS = ['months', 'days', 'milliseconds']
 
@@ -38,21 +40,20 @@ function logicalNameOf(type: Type): string {
 
 function moment(digits: number, hasZone: boolean): Logical<bigint, string | null> {
   const perSecond = 10n ** BigInt(digits)
+  const unitNanos = 10n ** BigInt(9 - digits)
   const zone = hasZone ? 'Z' : ''
   return {
-    wanted: `a number, or a time like "2026-01-31T12:00:00.${'0'.repeat(digits)}${zone}"`,
+    wanted: `a number, or a time that exists, like "2026-01-31T12:00:00.${'0'.repeat(digits)}${zone}"`,
     show(value) {
       const fraction = ((value % perSecond) + perSecond) % perSecond
       const text: string | null = new Date(Number((value - fraction) / perSecond) * 1000).toJSON()
       return text?.length === 24 ? `${text.slice(0, 20)}${`${fraction}`.padStart(digits, '0')}${zone}` : null
     },
     read(json) {
-      const [, whole, fraction = '', offset] = (typeof json === 'string' && MOMENT.exec(json)) || []
-      const ms = Date.parse(`${whole}${offset ?? 'Z'}`)
-      // `Date` takes the 30th of February for a day in March.
-      if (Number.isNaN(ms) || !new Date(`${whole}Z`).toJSON().startsWith(whole!)) return null
-      if (hasZone !== (offset !== undefined) || /[1-9]/.test(fraction.slice(digits))) return null
-      return BigInt(ms / 1000) * perSecond + BigInt(fraction.slice(0, digits).padEnd(digits, '0'))
+      const [, local, offset] = (typeof json === 'string' && MOMENT.exec(json)) || []
+      if (local === undefined || hasZone !== (offset !== undefined)) return null
+      const nanos = instantOf(local + (offset ?? 'Z'))?.epochNanoseconds
+      return nanos === undefined || nanos % unitNanos !== 0n ? null : nanos / unitNanos
     },
   }
 }
@@ -70,7 +71,7 @@ function time(digits: number): Logical<bigint> {
 const SECONDS = moment(0, false)
 
 const DATE: Logical<bigint> = {
-  wanted: 'a number, or a date like "2026-01-31"',
+  wanted: 'a number, or a date that exists, like "2026-01-31"',
   show: (days) => SECONDS.show(days * DAY_SECONDS)?.slice(0, 10) ?? null,
   read(json) {
     const seconds = typeof json === 'string' ? SECONDS.read(`${json}T00:00:00`) : null

@@ -7,7 +7,7 @@ import { DEPTH_MAX, invalid, orInvalid } from '../format/schema.ts'
 import { Input, varint } from '../format/varint.ts'
 import { type File, type Message, messagesOf, type Placed, packageScope } from './descriptors.ts'
 import { isEntry } from './positions.ts'
-import { jsonOfValue, valueOfJson } from './values.ts'
+import { jsonOfValue, valueOfJson, withExistingTimes } from './values.ts'
 
 interface Decoded {
   readonly type: DescMessage
@@ -40,7 +40,9 @@ export class ProtobufRecords {
     parseJson(json)
     // A 64-bit integer keeps its digits as a string.
     const numberOf = (digits: string) => (/^-?\d+$/.test(digits) && !Number.isSafeInteger(+digits) ? digits : +digits)
-    return this.#write(wanted, () => losslessJson().parse(json, null, numberOf) as JsonValue)
+    return this.#write(wanted, (type) =>
+      withExistingTimes(type, losslessJson().parse(json, null, numberOf) as JsonValue),
+    )
   }
 
   encodeValue(tree: unknown, wanted: string | undefined): Buffer {

@@ -1,14 +1,16 @@
 // Converts between a program's value and Protobuf's JSON mapping, in which long integers, bytes and NaN are strings.
 // Pure.
 import type { DescField, DescMessage, JsonValue } from '@bufbuild/protobuf'
-import { digitsOf, isObject } from '../format/json.ts'
+import { instantOf } from '../../../base/lib/instant.ts'
+import { digitsOf, excerpt, isObject } from '../format/json.ts'
 import { protobuf } from '../format/libraries.ts'
 import { bufferOf, integerOf, isBytes } from '../format/values.ts'
 
-type Kind = 'long' | 'float' | 'bytes' | 'other'
+type Kind = 'long' | 'float' | 'bytes' | 'time' | 'other'
 type Convert = (value: unknown, kind: Kind) => unknown
 
 const WELL_KNOWN = 'google.protobuf.'
+const TIMESTAMP = 'google.protobuf.Timestamp'
 const WRAPPER = /^google\.protobuf\.\w+Value$/
 
 export function valueOfJson(type: DescMessage, json: JsonValue): unknown {
@@ -21,6 +23,7 @@ export function valueOfJson(type: DescMessage, json: JsonValue): unknown {
 /** A value of the wrong type is left as it is, so that the library refuses it. */
 export function jsonOfValue(type: DescMessage, tree: unknown): JsonValue {
   return mapMessage(type, tree, (value, kind) => {
+    if (kind === 'time') return existingTime(value)
     if (isBytes(value)) return kind === 'bytes' ? bufferOf(value).toString('base64') : value
     if (kind === 'float' && typeof value === 'number' && !Number.isFinite(value)) return `${value}`
     const digits = typeof value === 'number' ? null : digitsOf(value)
@@ -29,10 +32,23 @@ export function jsonOfValue(type: DescMessage, tree: unknown): JsonValue {
   }) as JsonValue
 }
 
+/** Returns the JSON as it is, unless it has a time that does not exist. */
+export function withExistingTimes(type: DescMessage, json: JsonValue): JsonValue {
+  mapMessage(type, json, (value, kind) => kind === 'time' && existingTime(value))
+  return json
+}
+
+/** The library would take 30 February for a day in March. */
+function existingTime(value: unknown): unknown {
+  if (typeof value !== 'string' || instantOf(value) !== null) return value
+  throw new Error(`a Timestamp must be a time that exists, like "2026-01-31T12:00:00Z", and is ${excerpt(value)}`)
+}
+
 /** The well-known types have their own forms in JSON. Only a wrapper's is that of its field. */
 function mapMessage(type: DescMessage, value: unknown, convert: Convert): unknown {
   if (WRAPPER.test(type.typeName) && type.fields[0]!.fieldKind === 'scalar')
     return convert(value, kindOf(type.fields[0]!))
+  if (type.typeName === TIMESTAMP) return convert(value, 'time')
   if (type.typeName.startsWith(WELL_KNOWN) || !isObject(value)) return value
   return mapEntries(value, (item, key) => {
     const field = type.fields.find(({ name, jsonName }) => key === name || key === jsonName)
