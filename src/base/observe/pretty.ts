@@ -1,15 +1,16 @@
 // Formats a log line for a terminal: time, level, thread, message, and then the fields.
+
+import { type InspectColor, styleText } from 'node:util'
 import type { DestinationStream } from 'pino'
 
-const COLORS: Readonly<Record<string, string>> = {
-  trace: '\x1b[90m',
-  debug: '\x1b[90m',
-  info: '\x1b[32m',
-  warn: '\x1b[33m',
-  error: '\x1b[31m',
-  fatal: '\x1b[41m',
+const COLORS: Readonly<Record<string, InspectColor>> = {
+  trace: 'gray',
+  debug: 'gray',
+  info: 'green',
+  warn: 'yellow',
+  error: 'red',
+  fatal: 'bgRed',
 }
-const RESET = '\x1b[0m'
 
 export function prettyStream(to: DestinationStream, isColored: boolean): DestinationStream {
   return { write: (line) => to.write(pretty(line, isColored)) }
@@ -20,7 +21,8 @@ export function pretty(line: string, isColored: boolean): string {
   const label = String(level).toUpperCase().padEnd(5)
   const where = component === undefined ? thread : `${thread}/${component}`
   const rest = Object.entries(fields).map(([name, value]) => ` ${name}=${shown(value)}`)
-  const tint = isColored ? `${COLORS[level]}${label}${RESET}` : label
+  // A worker thread's own streams are never terminals, so the caller decides.
+  const tint = isColored ? styleText(COLORS[level]!, label, { validateStream: false }) : label
   const head = `${time} ${tint} ${escaped(`${where}: ${msg ?? ''}${rest.join('')}`)}\n`
   return err === undefined ? head : `${head}${indented(err.stack ?? shown(err))}\n`
 }

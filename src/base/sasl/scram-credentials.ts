@@ -4,6 +4,7 @@
 //   SCRAM-SHA-256=[name=alice,password=alice-secret]
 //   SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",saltedpassword="YCE="]
 import { pbkdf2Sync } from 'node:crypto'
+import { base64Bytes } from '../lib/encoded-bytes.ts'
 import {
   ITERATIONS_MAX,
   ITERATIONS_MIN,
@@ -14,7 +15,6 @@ import {
 import type { UserScramCredentialRecord } from '../wire/generated/metadata-records.ts'
 import { keysOf, printable, RANDOM_BYTES } from './scram.ts'
 
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/
 const KNOWN = new Set(['name', 'password', 'saltedpassword', 'salt', 'iterations'])
 
 /** The text is not a valid credential. The message says why, and never includes the password. */
@@ -79,6 +79,7 @@ function fieldsOf(inner: string): ReadonlyMap<string, string> {
 function bytesOf(fields: ReadonlyMap<string, string>, name: string): Uint8Array | null {
   const text = fields.get(name)
   if (text === undefined) return null
-  if (text === '' || !BASE64.test(text)) throw new ScramError(`its ${name} is not base64`)
-  return Buffer.from(text, 'base64')
+  const bytes = base64Bytes(text, { lastChunkHandling: 'strict' })
+  if (bytes === null || bytes.length === 0) throw new ScramError(`its ${name} is not base64`)
+  return bytes
 }

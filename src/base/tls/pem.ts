@@ -1,5 +1,6 @@
 // Reads PEM text as people save it: blocks in any order, text between them, any line ends, or none at all.
 import type { KeyObject } from 'node:crypto'
+import { base64Bytes } from '../lib/encoded-bytes.ts'
 import { decode } from './asn1.ts'
 import { PasswordEncryption } from './password-encryption.ts'
 import {
@@ -47,13 +48,13 @@ function* blocksOf(text: string): Generator<{ label: string; body: string }> {
 }
 
 function derOf(label: string, body: string): Buffer {
-  const base64 = body.replace(/\s+/g, '')
-  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(base64)) {
+  const der = base64Bytes(body.replace(/\s+/g, ''))
+  if (der === null) {
     throw new StoreError(
       `has a ${label.endsWith('KEY') ? 'private key' : 'certificate'} with characters that are not base64`,
     )
   }
-  return Buffer.from(base64, 'base64')
+  return der
 }
 
 function keyOf(label: string, body: string, passphrase: string): KeyObject {

@@ -43,6 +43,6 @@ test('for a terminal: time, level, thread, message, fields, then the stack', () 
     '2026-01-02T03:04:05.678Z WARN  shard-0/net: closed peer=::1 note="two words"\n',
   )
   expect(pretty(`${head},"err":{"stack":"Error: x\\n  at y"},"msg":"failed"}`, true)).toBe(
-    '2026-01-02T03:04:05.678Z \x1b[33mWARN \x1b[0m shard-0: failed\n    Error: x\n      at y\n',
+    '2026-01-02T03:04:05.678Z \x1b[33mWARN \x1b[39m shard-0: failed\n    Error: x\n      at y\n',
   )
 })

@@ -1,6 +1,7 @@
 // A record as a line of JSON: `consume --json` writes it, and `produce --json` reads it. Bytes that are not UTF-8 are
 // {"base64": "…"}. Any other JSON that is given as a key or a value is stored as it was written.
 
+import { base64Bytes } from '../../../base/lib/encoded-bytes.ts'
 import { NO_TIMESTAMP } from '../../../base/wire/record-batch.ts'
 import type { RecordHeader } from '../../../client/records.ts'
 import { shownText } from '../table.ts'
@@ -104,11 +105,9 @@ function base64In(object: Buffer): Buffer | null {
   if (written === null) return null
   const content = new JsonReader(written)
   const text = content.peek() === '"' ? content.string() : fail("'base64' is not a string")
-  // Node's decoder skips what it does not understand, so the bytes must give the same text again.
-  const bytes = Buffer.from(text, 'base64')
-  const again = bytes.toString('base64')
-  if (text !== again && text !== again.replace(/=+$/, '')) fail("'base64' is truncated, or is not valid base64")
-  return bytes
+  // The padding may be missing. Bits that are left over show that the text was cut.
+  const padded = text.padEnd(Math.ceil(text.length / 4) * 4, '=')
+  return base64Bytes(padded, { lastChunkHandling: 'strict' }) ?? fail("'base64' is truncated, or is not valid base64")
 }
 
 function fail(reason: string): never {
