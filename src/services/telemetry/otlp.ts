@@ -1,5 +1,9 @@
 // Reads the gauges and sums of OpenTelemetry's MetricsData, which is a Protocol Buffers message. Clients send no other
 // kind. Pure.
+//
+// It walks the fields instead of building the message, so that memory does not grow with what a client sends.
+import type * as Wire from '@bufbuild/protobuf/wire'
+import { requireLibrary } from '../../base/lib/libraries.ts'
 
 export class CorruptMetricsError extends Error {}
 
@@ -12,11 +16,7 @@ export interface Point {
   readonly isDelta: boolean
 }
 
-/** These are the wire types, and the numbers of the fields that are read. */
-const VARINT = 0
-const FIXED_64 = 1
-const SIZED = 2
-const FIXED_32 = 5
+/** These are the numbers of the fields that are read. */
 const RESOURCE_METRICS = 1
 const SCOPE_METRICS = 2
 const METRICS = 2
@@ -32,10 +32,10 @@ const KEY = 1
 const VALUE = 2
 const STRING_VALUE = 1
 const DELTA = 1
-const VARINT_BYTES_MAX = 10
 
 const decoder = new TextDecoder()
 const EMPTY = new Uint8Array(0)
+let wire: typeof Wire | undefined
 
 /** Throws a `CorruptMetricsError`. */
 export function* pointsIn(data: Uint8Array): Generator<Point> {
@@ -58,11 +58,10 @@ function* pointsOf(metric: Uint8Array): Generator<Point> {
 }
 
 function numberOf(point: Uint8Array): number {
-  const viewOf = ({ buffer, byteOffset }: Uint8Array) => new DataView(buffer, byteOffset, 8)
   const double = field(point, AS_DOUBLE)
   const int = field(point, AS_INT)
-  if (double.length === 8) return viewOf(double).getFloat64(0, true)
-  return int.length === 8 ? Number(viewOf(int).getBigInt64(0, true)) : Number.NaN
+  if (double.length === 8) return readerOf(double).double()
+  return int.length === 8 ? Number(readerOf(int).sfixed64()) : Number.NaN
 }
 
 /** Returns the first such field. A missing one is empty. */
@@ -72,24 +71,19 @@ function field(message: Uint8Array, number: number): Uint8Array {
 
 /** Yields the bytes of each field with this number. */
 function* fields(message: Uint8Array, number: number): Generator<Uint8Array, undefined> {
-  let at = 0
-  const varint = () => {
-    for (let value = 0, count = 0; count < VARINT_BYTES_MAX && at < message.length; count++) {
-      const byte = message[at++]!
-      value += (byte & 0x7f) * 128 ** count
-      if (byte < 0x80) return value
+  const reader = readerOf(message)
+  try {
+    while (reader.pos < reader.len) {
+      const [found, type] = reader.tag()
+      const bytes = type === wire!.WireType.LengthDelimited ? reader.bytes() : reader.skip(type, found)
+      if (found === number) yield bytes
     }
-    throw new CorruptMetricsError('a number does not end')
+  } catch (cause) {
+    throw new CorruptMetricsError((cause as Error).message, { cause })
   }
-  while (at < message.length) {
-    const tag = varint()
-    const type = tag % 8
-    const length = type === SIZED ? varint() : type === FIXED_64 ? 8 : type === FIXED_32 ? 4 : 0
-    const from = at
-    if (type === VARINT) varint()
-    else if (type !== SIZED && length === 0) throw new CorruptMetricsError('a field has an unknown type')
-    at += length
-    if (at > message.length) throw new CorruptMetricsError('a field is longer than its message')
-    if (Math.floor(tag / 8) === number) yield message.subarray(from, at)
-  }
+}
+
+function readerOf(bytes: Uint8Array): Wire.BinaryReader {
+  wire ??= requireLibrary<typeof Wire>('@bufbuild/protobuf/wire')
+  return new wire.BinaryReader(bytes)
 }
