@@ -1,9 +1,7 @@
 // Sends a request to a schema registry, with the TLS settings and the login that the client has for the brokers.
-import { once } from 'node:events'
-import type { IncomingMessage } from 'node:http'
 import type { RequestOptions } from 'node:https'
 import { isLoopback } from '../base/config/listeners.ts'
-import { boundedBytes } from '../base/lib/bounded-bytes.ts'
+import { sendHttp } from '../base/http/client.ts'
 import { contextOptionsOf } from '../base/native/node-tls-options.ts'
 import { bearerTokenOf } from '../base/sasl/client/bearer-token.ts'
 import type { ClientSecurity } from './security.ts'
@@ -24,25 +22,21 @@ export async function callRegistry(
   path: string,
   body?: object,
 ) {
-  const { request } =
-    url.protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')
   // That name is the brokers'.
   const { servername: _, ...forRegistry } = tls?.forNode ?? {}
-  const sent = request(url, {
+  const { status, headers, bytes } = await sendHttp(url, {
     method,
     path: url.pathname.replace(/\/$/, '') + path,
-    signal: AbortSignal.timeout(TIMEOUT_MS),
+    body: body && JSON.stringify(body),
+    timeoutMs: TIMEOUT_MS,
+    responseBytesMax: RESPONSE_BYTES_MAX,
     headers: { 'content-type': 'application/vnd.schemaregistry.v1+json', ...(await authorizationOf(url, login)) },
     ...(tls && contextOptionsOf(tls)),
     ...(tls?.checksHostName === false && { checkServerIdentity: () => undefined }),
     ...(forRegistry as RequestOptions),
   })
-  // An error after the response has begun ends its stream too.
-  sent.on('error', () => undefined).end(body && JSON.stringify(body))
-  const [response] = (await once(sent, 'response')) as [IncomingMessage]
-  const text = (await boundedBytes(response, RESPONSE_BYTES_MAX)).toString()
-  if (!response.headers['content-type']?.includes('json')) throw new Error(`status ${response.statusCode}, and no JSON`)
-  return { status: response.statusCode, result: JSON.parse(text) }
+  if (!headers['content-type']?.includes('json')) throw new Error(`status ${status}, and no JSON`)
+  return { status, result: JSON.parse(bytes.toString()) }
 }
 
 /** Node sends the credentials of a URL itself. */

@@ -96,7 +96,7 @@ export class Schemas {
         isUnknown ||= Math.floor(result.error_code / 100) === 404
         failures.push(`${url.origin}: ${result.message ?? 'no schema'} (${result.error_code ?? status})`)
       } catch (error) {
-        failures.push(`${url.origin}: ${(error as Error).message || (error as NodeJS.ErrnoException).code}`)
+        failures.push(`${url.origin}: ${(error as Error).message}`)
       }
     }
     throw new (isUnknown ? SchemaError : RegistryUnavailableError)(failures.join('; '))

@@ -1,10 +1,7 @@
-// Sends one HTTP request to the issuer of bearer tokens. It follows no redirect, so a secret goes to the configured URL
-// only.
-import { once } from 'node:events'
-import type { IncomingMessage } from 'node:http'
+// Sends one HTTP request to the issuer of bearer tokens.
 import type { RequestOptions } from 'node:https'
 import type { TlsSettings } from '../config/security/security-settings.ts'
-import { boundedBytes } from '../lib/bounded-bytes.ts'
+import { sendHttp } from '../http/client.ts'
 import { contextOptionsOf } from '../native/node-tls-options.ts'
 import { loadTlsOptions } from '../tls/options.ts'
 
@@ -23,9 +20,6 @@ export async function askIssuer(
   url: URL,
   { tls, timeoutMs, bytesMax, form }: IssuerRequest,
 ): Promise<{ status: number; text: string }> {
-  const isSecure = url.protocol === 'https:'
-  const { request } = isSecure ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')
-  const signal = AbortSignal.timeout(timeoutMs)
   const headers = {
     accept: 'application/json',
     'user-agent': 'millrace',
@@ -33,20 +27,19 @@ export async function askIssuer(
     ...(form && { authorization: form.authorization, 'content-type': 'application/x-www-form-urlencoded' }),
   }
   try {
-    const sent = request(url, {
+    const { status, bytes } = await sendHttp(url, {
       method: form ? 'POST' : 'GET',
       headers,
-      signal,
-      ...(isSecure && tls && optionsOf(tls)),
+      body: form && `${new URLSearchParams(form.fields)}`,
+      timeoutMs,
+      responseBytesMax: bytesMax,
+      ...(url.protocol === 'https:' && tls && optionsOf(tls)),
     })
-    // An error after the response has begun ends its stream too.
-    sent.on('error', () => undefined).end(form && `${new URLSearchParams(form.fields)}`)
-    const [response] = (await once(sent, 'response')) as [IncomingMessage]
-    return { status: response.statusCode!, text: new TextDecoder().decode(await boundedBytes(response, bytesMax)) }
+    return { status, text: new TextDecoder().decode(bytes) }
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException
     const remedy = UNTRUSTED.test(code) ? ': name its authority with ssl.truststore.location in the JAAS text' : ''
-    throw new Error(signal.aborted ? `no response in ${timeoutMs} ms` : `${message || code}${remedy}`)
+    throw new Error(message + remedy)
   }
 }
 

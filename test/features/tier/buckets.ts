@@ -48,11 +48,11 @@ export async function startBucket() {
     if (key === '')
       return [
         200,
-        `${(await memory.list(prefix)).map((name) => `<Key>${prefix}${name}</Key>`).join('')}</ListBucketResult>`,
+        `<ListBucketResult>${(await memory.list(prefix)).map((name) => `<Key>${prefix}${name}</Key>`).join('')}</ListBucketResult>`,
       ]
     const found = await memory.get(key)
     const [from = 0, to = Number.POSITIVE_INFINITY] = headers.range?.match(/\d+/g)?.map(Number) ?? []
-    if (found === null) return [404, '<Code>NoSuchKey</Code>']
+    if (found === null) return [404, '<Error><Code>NoSuchKey</Code></Error>']
     return from >= found.bytes.length ? [416] : [200, found.bytes.subarray(from, to + 1), { etag: `"${found.etag}"` }]
   }
   const server = createServer(async (incoming, outgoing) => {

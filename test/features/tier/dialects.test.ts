@@ -68,13 +68,33 @@ test.each([
 ])('a truncated list with "%s" goes on with %s', async (token, query) => {
   const store = await storeWith(async ({ url }) => [
     200,
-    `${url!.includes(query) ? '<Key>b</Key>' : `<Key>a</Key><IsTruncated>true</IsTruncated>${token}`}</ListBucketResult>`,
+    `<ListBucketResult>${url!.includes(query) ? '<Key>b</Key>' : `<Key>a</Key><IsTruncated>true</IsTruncated>${token}`}</ListBucketResult>`,
   ])
   expect(await store.list('')).toEqual(['a', 'b'])
 })
 
+test('a list is read as XML', async () => {
+  const keys = ['<![CDATA[a<b]]>', 'c&#x1F600;', 'd<!-- <Key>e</Key> -->'].map(
+    (key) => `<Contents><Key >${key}</Key></Contents>`,
+  )
+  const head = '<?xml version="1.0"?>\n<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Prefix/>'
+  const store = await storeWith(async () => [200, `${head}${keys.join('')}</ListBucketResult>`])
+  expect(await store.list('')).toEqual(['a<b', 'c😀', 'd'])
+})
+
+test.each(['', '<html></html>', '<ListBucketResult><Key>a</Key>'])(
+  '%j does not pass for a short list',
+  async (body) => {
+    const store = await storeWith(async () => [200, body])
+    await expect(store.list('')).rejects.toThrow('has not responded with a list of objects')
+  },
+)
+
 test('a list that never ends is an error', async () => {
-  const store = await storeWith(async () => [200, '<Key>a</Key><IsTruncated>true</IsTruncated></ListBucketResult>'])
+  const store = await storeWith(async () => [
+    200,
+    '<ListBucketResult><Key>a</Key><IsTruncated>true</IsTruncated></ListBucketResult>',
+  ])
   await expect(store.list('')).rejects.toThrow('cannot be listed to its end')
 })
 

@@ -9,15 +9,15 @@
 //
 // Invariant: no error message contains an access key or a signature, because these messages reach logs and the console.
 import { randomInt } from 'node:crypto'
-import { once } from 'node:events'
-import type { Agent, ClientRequest, IncomingMessage } from 'node:http'
+import type { Agent } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Credentials } from 'aws4'
+import type { Credentials, Request } from 'aws4'
+import { keepingAgent, NoResponseError, sendHttp } from '../../../../base/http/client.ts'
 import { backoffMsAfter } from '../../../../base/lib/backoff.ts'
-import { joinAndFree } from '../../../../base/lib/free-now.ts'
 import { ownRequire } from '../../../../base/lib/libraries.ts'
 import { realClock } from '../../../../base/lib/real-env.ts'
 import type { S3Settings } from '../../config/resolve-tier.ts'
+import { errorCodeOf } from './s3-xml.ts'
 import type { StoredObject } from './store.ts'
 
 // The limits below were chosen, not measured. The times weigh riding out a slow store against reporting a dead one.
@@ -34,7 +34,7 @@ const FIRST_BACKOFF_MS = 50
 const RETRYING_MS_MAX = 10_000
 
 /** S3 sends these error codes with a 4xx status, although the same request may succeed later. */
-const TRANSIENT_ERROR_CODE = /<Code>(RequestTimeout|SlowDown|OperationAborted|ConditionalRequestConflict)</
+const TRANSIENT_ERROR_CODES = ['RequestTimeout', 'SlowDown', 'OperationAborted', 'ConditionalRequestConflict']
 
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'DELETE'
@@ -61,7 +61,6 @@ export class S3Requests {
   /** The path of this URL ends with the slash that comes before an object's key. */
   readonly bucketUrl: URL
   readonly #region: string
-  readonly #http: Pick<typeof import('node:http'), 'request' | 'Agent'>
   readonly #agent: Agent
   readonly #aws4: typeof import('aws4')
   readonly #credentials: () => Promise<Credentials>
@@ -71,13 +70,14 @@ export class S3Requests {
     const require = ownRequire()
     this.bucketUrl = bucketUrlOf(settings)
     this.#region = region
-    this.#http = require(this.bucketUrl.protocol === 'https:' ? 'node:https' : 'node:http')
-    this.#agent = new this.#http.Agent({ keepAlive: true, maxSockets: SOCKETS_MAX })
+    this.#agent = keepingAgent(this.bucketUrl, SOCKETS_MAX)
     this.#aws4 = require('aws4')
 
     // Without keys in the settings, AWS's default credential chain provides them.
     if (keys === null) {
-      this.#credentials = require('@aws-sdk/credential-provider-node').defaultProvider({ clientConfig: { region } })
+      // The SDK's own agent would reach STS without Node's proxy.
+      const clientConfig = { region, requestHandler: { httpsAgent: require('node:https').globalAgent } }
+      this.#credentials = require('@aws-sdk/credential-provider-node').defaultProvider({ clientConfig })
     } else {
       this.#credentials = async () => keys
     }
@@ -113,44 +113,41 @@ export class S3Requests {
   }
 
   async #sendOnce(request: S3Request, isRetry: boolean): Promise<S3Response> {
-    const httpRequest = this.#openSigned(request, await this.#credentials())
-    const giveUp = () => httpRequest.destroy(new Error('no response in time'))
-    const timer = setTimeout(giveUp, ATTEMPT_MS_MAX)
-    httpRequest.on('timeout', giveUp)
-    // An error without a listener would end the thread. It is not lost: before the response it rejects `once` below,
-    // and afterwards it ends the response's stream too.
-    httpRequest.on('error', () => undefined)
-    httpRequest.end(request.body)
-
+    const { path, headers } = this.#signed(request, await this.#credentials())
     try {
-      const [response] = (await once(httpRequest, 'response')) as [IncomingMessage]
-      const retryAfterSeconds = Number(response.headers['retry-after'])
+      const {
+        status,
+        headers: received,
+        bytes,
+      } = await sendHttp(this.bucketUrl, {
+        ...request,
+        path,
+        headers,
+        agent: this.#agent,
+        timeout: SILENCE_MS_MAX,
+        timeoutMs: ATTEMPT_MS_MAX,
+      })
+      const retryAfterSeconds = Number(received['retry-after'])
       return {
-        status: response.statusCode!,
+        status,
         // A gateway that compresses responses marks the etag as weak with `W/`, and If-Match never matches a weak etag.
-        etag: response.headers.etag?.replace(/^W\//, '') ?? '',
+        etag: received.etag?.replace(/^W\//, '') ?? '',
         retryAfterMs: Number.isNaN(retryAfterSeconds) ? 0 : 1000 * retryAfterSeconds,
         isRetry,
-        bytes: await readBody(response, request.responseBytesMax),
+        bytes,
       }
     } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException
+      if (!(error instanceof NoResponseError)) throw error
       // A store may close an idle connection, as MinIO does after a 412. That is no failure of the store, so the
       // request is repeated at once, and is not counted. The recursion ends, because each repeat uses up one pooled
       // connection.
-      const wasClosedWhileIdle = httpRequest.reusedSocket && (code === 'ECONNRESET' || code === 'EPIPE')
-      if (wasClosedWhileIdle) return this.#sendOnce(request, true)
-      throw new Unreachable(`${this.bucketUrl} cannot be reached: ${message || code}`)
-    } finally {
-      clearTimeout(timer)
-      // The store may respond before it has read the whole body. The caller then reuses the body's memory, so the rest
-      // must not be sent.
-      if (!httpRequest.writableFinished) httpRequest.destroy()
+      if (error.wasClosedWhileIdle) return this.#sendOnce(request, true)
+      throw new Unreachable(`${this.bucketUrl} cannot be reached: ${error.message}`)
     }
   }
 
   /** The signature leaves out the body, which saves a SHA-256 of each upload. s3-store.ts sends a CRC instead. */
-  #openSigned({ method, path, headers }: S3Request, credentials: Credentials): ClientRequest {
+  #signed({ method, path, headers }: S3Request, credentials: Credentials): Request {
     const unsigned = {
       host: this.bucketUrl.host,
       method,
@@ -159,15 +156,7 @@ export class S3Requests {
       service: 's3',
       region: this.#region,
     }
-    const signed = this.#aws4.sign(unsigned, credentials)
-
-    return this.#http.request(this.bucketUrl, {
-      method,
-      path: signed.path,
-      headers: signed.headers,
-      agent: this.#agent,
-      timeout: SILENCE_MS_MAX,
-    })
+    return this.#aws4.sign(unsigned, credentials)
   }
 }
 
@@ -181,24 +170,11 @@ function bucketUrlOf({ bucket, region, endpoint }: S3Settings): URL {
   return new URL(`https://${bucket}.${amazonHost}/`)
 }
 
-async function readBody(response: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  const buffers: Buffer[] = []
-  let length = 0
-  response.on('data', (buffer: Buffer) => {
-    length += buffer.length
-    if (length > bytesMax) response.destroy(new Error('its response is too long'))
-    else buffers.push(buffer)
-  })
-
-  await once(response, 'end')
-  return joinAndFree(buffers)
-}
-
 /** Whether the same request may get a better response later. */
 function isTransient({ status, bytes }: S3Response): boolean {
   // Waiting does not help against 501 Not Implemented or 507 Insufficient Storage.
   if (status >= 500) return status !== 501 && status !== 507
   // These are Request Timeout and Too Many Requests.
   if (status === 408 || status === 429) return true
-  return status >= 400 && TRANSIENT_ERROR_CODE.test(bytes.toString())
+  return status >= 400 && TRANSIENT_ERROR_CODES.includes(errorCodeOf(bytes) ?? '')
 }

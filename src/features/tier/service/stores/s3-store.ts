@@ -6,9 +6,11 @@
 // Other stores differ from S3 in small ways, and millrace adapts to them without a setting. A store may refuse
 // checksums, want etags without quotes, return no etag for a write, or know only the first version of ListObjects.
 
+import type { XmlElement } from '@rgrove/parse-xml'
 import type { Crc32c } from '../../../../base/lib/crc32c.ts'
 import type { S3Settings } from '../../config/resolve-tier.ts'
 import { S3Requests, type S3Response } from './s3-requests.ts'
+import { errorCodeOf, rootOf, textsOf } from './s3-xml.ts'
 import { type ByteRange, OBJECT_BYTES_MAX, type Store, type StoredObject } from './store.ts'
 
 // These three limits only guard against a store that misbehaves. They were chosen to lie well above normal use.
@@ -17,8 +19,6 @@ const LISTED_NAMES_MAX = 10_000_000
 const ERROR_BYTES_MAX = 64 << 10
 /** An error message quotes at most this much of the store's own explanation. */
 const EXPLANATION_LENGTH_MAX = 200
-
-const XML_ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
 
 /** The query parameter that says where a listing continues. It is absent for the first page. */
 type ListCursor = Readonly<Record<string, string>>
@@ -90,15 +90,15 @@ export class S3Store implements Store {
 
     let cursor: ListCursor | null = {}
     while (cursor !== null) {
-      const xml = await this.#fetchListPage(prefix, cursor)
+      const page = await this.#fetchListPage(prefix, cursor)
 
       // Objects come as `Key` and subfolders as `Prefix`. The response also repeats the requested prefix itself.
-      const keysAndPrefixes = [...textsOfElements(xml, 'Key'), ...textsOfElements(xml, 'Prefix')]
+      const keysAndPrefixes = [...textsOf(page, 'Key'), ...textsOf(page, 'Prefix')]
       const keys = keysAndPrefixes.filter((key) => key.length > prefix.length)
       for (const key of keys) names.push(key.slice(prefix.length))
       if (names.length > LISTED_NAMES_MAX) throw new Error(`${folderUrl} has more than ${LISTED_NAMES_MAX} objects`)
 
-      cursor = nextCursor(xml, keys, cursor, folderUrl)
+      cursor = nextCursor(page, keys, cursor, folderUrl)
     }
     return names
   }
@@ -130,18 +130,17 @@ export class S3Store implements Store {
     return headers
   }
 
-  /** Resolves to the XML of one page of a listing. */
-  async #fetchListPage(prefix: string, cursor: ListCursor): Promise<string> {
+  async #fetchListPage(prefix: string, cursor: ListCursor): Promise<XmlElement> {
     const query = new URLSearchParams({ 'list-type': '2', delimiter: '/', prefix, ...cursor })
     const response = await this.#requests.send({ method: 'GET', path: `?${query}`, responseBytesMax: OBJECT_BYTES_MAX })
     this.#requireSuccess('LIST', response)
 
     // Any other document with the status 200, or one that is cut short, would otherwise pass for a short list.
-    const xml = response.bytes.toString()
-    if (!xml.includes('</ListBucketResult>')) {
+    const page = rootOf(response.bytes)
+    if (page?.name !== 'ListBucketResult') {
       throw new Error(`${this.#requests.bucketUrl} has not responded with a list of objects`)
     }
-    return xml
+    return page
   }
 
   /** Resolves to the object's etag if it has exactly this content, and otherwise to null. */
@@ -158,23 +157,28 @@ export class S3Store implements Store {
     if (status >= 200 && status < 300) return
 
     // The store's own text ends up in logs and terminals, so control characters are taken out of it.
-    const xml = bytes.toString()
-    const explanation = [...textsOfElements(xml, 'Code'), ...textsOfElements(xml, 'Message')].join(': ')
+    const error = rootOf(bytes)
+    const explanation = [...textsOf(error, 'Code'), ...textsOf(error, 'Message')].join(': ')
     const printable = explanation.replace(/\p{C}/gu, ' ').slice(0, EXPLANATION_LENGTH_MAX)
     throw new Error(`${this.#requests.bucketUrl} has refused a ${operation} with status ${status} ${printable}`)
   }
 }
 
-/** Returns the cursor of the page after `xml`, or null if that is the last page. `keys` are those of this page. */
-function nextCursor(xml: string, keys: readonly string[], cursor: ListCursor, folderUrl: string): ListCursor | null {
-  const [token] = textsOfElements(xml, 'NextContinuationToken')
-  const [isTruncated] = textsOfElements(xml, 'IsTruncated')
+/** Returns the cursor of the next page, or null after the last one. `keys` are those of this page. */
+function nextCursor(
+  page: XmlElement,
+  keys: readonly string[],
+  cursor: ListCursor,
+  folderUrl: string,
+): ListCursor | null {
+  const [token] = textsOf(page, 'NextContinuationToken')
+  const [isTruncated] = textsOf(page, 'IsTruncated')
   const isLastPage = isTruncated === 'false' || (isTruncated === undefined && token === undefined)
   if (isLastPage) return null
 
   // A store that knows only the first version of ListObjects sends no token. It continues after a marker, which is the
   // page's last key unless the store names one.
-  const continuation = token ?? textsOfElements(xml, 'NextMarker')[0] ?? keys.toSorted().at(-1)
+  const continuation = token ?? textsOf(page, 'NextMarker')[0] ?? keys.toSorted().at(-1)
   // A store that ignores the cursor would return the same page for ever.
   if (continuation === undefined || Object.values(cursor).includes(continuation)) {
     throw new Error(`${folderUrl} cannot be listed to its end`)
@@ -184,7 +188,7 @@ function nextCursor(xml: string, keys: readonly string[], cursor: ListCursor, fo
 
 /** The status alone is not enough: a missing bucket gets a 404 too, and must not pass for an empty store. */
 function isObjectMissing({ status, bytes }: S3Response): boolean {
-  return status === 404 && bytes.includes('<Code>NoSuchKey<')
+  return status === 404 && errorCodeOf(bytes) === 'NoSuchKey'
 }
 
 /** 412 is a condition that does not hold, 409 a lost race with another write, and 404 an If-Match without an object. */
@@ -199,20 +203,4 @@ function refusesChecksums({ status, bytes }: S3Response): boolean {
 
   const text = bytes.toString()
   return /checksum/i.test(text) && /(un|not )supported|not ?implemented/i.test(text)
-}
-
-/**
- * Returns the text of each XML element with this name, and leaves out empty ones. The elements that are needed here
- * have neither attributes nor children, so a pattern does the work of a parser.
- */
-function textsOfElements(xml: string, name: string): string[] {
-  const matches = xml.matchAll(new RegExp(`<${name}>([^<]+)<`, 'g'))
-  return Array.from(matches, ([, text]) => decodeEntities(text!))
-}
-
-function decodeEntities(text: string): string {
-  return text.replace(/&(?:(amp|lt|gt|quot|apos)|#(x?[\da-fA-F]+));/g, (_match, entityName, characterCode) => {
-    // With a leading zero, `Number` reads both the decimal `65` and the hexadecimal `x41`.
-    return XML_ENTITIES[entityName] ?? String.fromCharCode(Number(`0${characterCode}`))
-  })
 }
