@@ -27,12 +27,15 @@ export interface HttpResponse {
 export class NoResponseError extends Error {
   override name = 'NoResponseError'
   readonly code: string | undefined
+  /** After `connect`, the request has not been sent. */
+  readonly syscall: string | undefined
   /** The server had closed a connection that was kept from an earlier request. */
   readonly wasClosedWhileIdle: boolean
 
-  constructor({ code, message }: NodeJS.ErrnoException, isReused: boolean) {
+  constructor({ code, message, syscall }: NodeJS.ErrnoException, isReused: boolean) {
     super(message || code)
     this.code = code
+    this.syscall = syscall
     this.wasClosedWhileIdle = isReused && (code === 'ECONNRESET' || code === 'EPIPE')
   }
 }

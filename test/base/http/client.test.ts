@@ -4,6 +4,7 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { keepingAgent, sendHttp } from '../../../src/base/http/client.ts'
+import { freePorts } from '../../kit/ports.ts'
 
 const LIMITS = { timeoutMs: 60_000, responseBytesMax: 10 }
 
@@ -40,4 +41,9 @@ test('only a connection that was kept counts as closed while it was idle', async
   await sendHttp(url, { ...LIMITS, agent })
   await expect(sendHttp(url, { ...LIMITS, agent })).rejects.toMatchObject({ wasClosedWhileIdle: true })
   await expect(sendHttp(url, { ...LIMITS, agent })).rejects.toMatchObject({ wasClosedWhileIdle: false })
+})
+
+test('a request that was never sent says so', async () => {
+  const [port] = await freePorts(1)
+  await expect(sendHttp(new URL(`http://127.0.0.1:${port}`), LIMITS)).rejects.toMatchObject({ syscall: 'connect' })
 })

@@ -56,8 +56,8 @@ export class RegistryClient {
         return await this.#send(url, method, path, body)
       } catch (error) {
         if (error instanceof InputError) throw error
-        const { message, syscall, code } = error as NodeJS.ErrnoException
-        failures.push(`the schema registry at ${url.origin} has failed: ${message || code}`)
+        const { message, syscall } = error as NodeJS.ErrnoException
+        failures.push(`the schema registry at ${url.origin} has failed: ${message}`)
         if (method === 'DELETE' && syscall !== 'connect') break
       }
     }
