@@ -6,6 +6,7 @@
 import { isIP, Socket } from 'node:net'
 import { formatAddress } from '../../base/config/listeners.ts'
 import type { Clock } from '../../base/lib/env.ts'
+import { setNewest } from '../../base/lib/set-newest.ts'
 import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
 import type { ResolveName } from '../../base/native/contract.ts'
 import { Client } from '../../client/client.ts'
@@ -24,7 +25,7 @@ export class NodeConnector {
   readonly #clock: Clock
   readonly #security: () => ClientSecurity | undefined
   /** Each entry is an IP address with its port. */
-  readonly #reached = new Set<string>()
+  readonly #reached = new Map<string, true>()
   /** The bound addresses of this node's listeners, by their advertised addresses. */
   readonly #local = new Map<string, Address>()
   readonly #hungUpMs = new Map<string, number>()
@@ -96,8 +97,7 @@ export class NodeConnector {
   }
 
   #remember(address: Address): void {
-    this.#reached.add(formatAddress(address))
-    if (this.#reached.size > REACHED_MAX) this.#reached.delete(this.#reached.values().next().value!)
+    setNewest(this.#reached, formatAddress(address), true, REACHED_MAX)
   }
 
   #closeWhenMoved(socket: Socket, host: string, address: string): void {

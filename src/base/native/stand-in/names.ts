@@ -1,5 +1,6 @@
 // This thread's cache of host names. Lookups run in libuv's pool, so two slow names delay the others.
 import { lookup } from 'node:dns/promises'
+import { setNewest } from '../../lib/set-newest.ts'
 import { setTimeout } from '../../lib/timers.ts'
 import { NAME_REFRESH_MS, NAMES_MAX, type ResolvedName } from '../contract.ts'
 
@@ -21,8 +22,6 @@ async function refresh(host: string): Promise<void> {
     (found) => ({ addresses: found.map(({ address }) => address), error: null }),
     ({ message }: Error) => ({ addresses: known.get(host)?.addresses ?? [], error: message }),
   )
-  known.delete(host)
-  if (known.size === NAMES_MAX) known.delete(known.keys().next().value!)
-  known.set(host, resolved)
+  setNewest(known, host, resolved, NAMES_MAX)
   setTimeout(() => fresh.delete(host), NAME_REFRESH_MS).unref()
 }

@@ -3,6 +3,7 @@
 // Owner: the shard of the client's connection, which alone knows who the client is.
 
 import type { Clock } from '../../../base/lib/env.ts'
+import { setNewest } from '../../../base/lib/set-newest.ts'
 import type { Caller } from '../../../base/model/caller.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import type { LimitedLog } from '../../../base/observe/limited-log.ts'
@@ -35,9 +36,7 @@ export class RefusedProducers {
     }
     const key = JSON.stringify(client)
     const batchCount = (this.#byClient.get(key)?.batchCount ?? 0) + 1
-    this.#byClient.delete(key)
-    if (this.#byClient.size >= CLIENTS_MAX) this.#byClient.delete(this.#byClient.keys().next().value!)
-    this.#byClient.set(key, { ...client, batchCount, lastMs: this.#clock.wallMs() })
+    setNewest(this.#byClient, key, { ...client, batchCount, lastMs: this.#clock.wallMs() }, CLIENTS_MAX)
 
     this.#counters.add(COUNTER.misplacedBatches, 1)
     const message = 'a batch is refused, because the topic has grown and its keys belong in other partitions'

@@ -11,6 +11,7 @@
 // Owner: the shard of the connections, or of the transaction coordinator.
 
 import type { Clock } from '../../../base/lib/env.ts'
+import { setNewest } from '../../../base/lib/set-newest.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ScreenedCall } from '../../../server/api/request-policy.ts'
@@ -121,9 +122,6 @@ export class WholeNudges {
 
 /** Returns the time that the sender has. That is `ms` if it had none. */
 function remember(times: Map<number, number>, sender: number, ms: number): number {
-  if (!times.has(sender)) {
-    if (times.size >= SENDERS_MAX) times.delete(times.keys().next().value!)
-    times.set(sender, ms)
-  }
+  if (!times.has(sender)) setNewest(times, sender, ms, SENDERS_MAX)
   return times.get(sender)!
 }

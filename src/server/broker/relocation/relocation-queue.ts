@@ -2,6 +2,8 @@
 //
 // Owner: the control thread.
 // Invariant: a replica has at most one relocation that is not cancelled, so the last request for it wins.
+
+import { setNewest } from '../../../base/lib/set-newest.ts'
 import type { FailedRelocation, RelocationState } from '../../../base/model/private-calls.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { NamedPartition } from '../../../storage/shard-storage/relocation/notes.ts'
@@ -140,8 +142,7 @@ export class RelocationQueue {
     else if (entry.isCancelled) log.info(`the move of ${name} to ${to} is cancelled`)
     else {
       log.warn(`${name} could not move to ${to}, and stays where it is: ${reason}`)
-      if (this.#failures.size === FAILURES_MAX) this.#failures.delete(this.#failures.keys().next().value!)
-      this.#failures.set(keyOf(entry), { topic, topicId, partition, to, reason })
+      setNewest(this.#failures, keyOf(entry), { topic, topicId, partition, to, reason }, FAILURES_MAX)
     }
   }
 }

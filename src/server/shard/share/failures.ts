@@ -2,6 +2,8 @@
 // another leader does not know them.
 //
 // Owner: the shard.
+
+import { setNewest } from '../../../base/lib/set-newest.ts'
 import { FAILURE_CHARACTERS_MAX } from '../../../base/model/open-records.ts'
 import type { AcknowledgementBatch } from '../../../groups/share/contract.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
@@ -36,9 +38,7 @@ export class Failures {
   }
 
   add(key: string, text: string): void {
-    this.#texts.delete(key)
-    if (this.#texts.size >= FAILURES_MAX) this.#texts.delete(this.#texts.keys().next().value!)
-    this.#texts.set(key, text)
+    setNewest(this.#texts, key, text, FAILURES_MAX)
   }
 
   of(queue: Queue, offset: number): string | null {

@@ -3,6 +3,7 @@
 //
 // Owner: the shard. A notice ends by itself unless it is raised again, so none outlives its cause for long.
 import type { Clock } from '../../../base/lib/env.ts'
+import { setNewest } from '../../../base/lib/set-newest.ts'
 import type { LimitedLog } from '../../../base/observe/limited-log.ts'
 import { NOTICE_CAUSES, type QueueNotice } from '../../../groups/share/contract.ts'
 
@@ -40,9 +41,7 @@ export class Notices {
       logged = { text, atMs: nowMs }
       this.#log.write('warn', () => ({ ...subject, cause }), text)
     }
-    this.#kept.delete(key)
-    if (this.#kept.size >= KEPT_MAX) this.#kept.delete(this.#kept.keys().next().value!)
-    this.#kept.set(key, { notice: { ...subject, cause, text }, endMs: nowMs + durationMs, logged })
+    setNewest(this.#kept, key, { notice: { ...subject, cause, text }, endMs: nowMs + durationMs, logged }, KEPT_MAX)
   }
 
   clear(subject: Subject, ...causes: Cause[]): void {

@@ -4,6 +4,7 @@
 // Owner: the shard. A log that is moving gets no share partition, and those that it has go with it: see moved-queue.ts.
 
 import { Deadlines } from '../../../base/lib/deadlines.ts'
+import { setNewest } from '../../../base/lib/set-newest.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { OpenRecords } from '../../../base/model/open-records.ts'
 import type { ShareCounts } from '../../../client/share-requests.ts'
@@ -287,9 +288,7 @@ export class SharePartitions implements DriverOwner {
   #totalsOf(groupId: string, handle: number): Totals {
     const key = totalsKey(groupId, handle)
     const totals = this.#totals.get(key) ?? { ...NO_TOTALS }
-    this.#totals.delete(key)
-    if (this.#totals.size >= TOTALS_MAX + this.#driverCount) this.#totals.delete(this.#totals.keys().next().value!)
-    this.#totals.set(key, totals)
+    setNewest(this.#totals, key, totals, TOTALS_MAX + this.#driverCount)
     return totals
   }
 }

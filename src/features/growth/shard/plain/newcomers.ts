@@ -54,7 +54,7 @@ export class Newcomers {
   /** By connection and step. */
   readonly #learnt = new Map<string, Learnt>()
   /** By child, the connections that need not wait any more. */
-  readonly #admitted = new WeakMap<PartitionLog, Set<number>>()
+  readonly #admitted = new WeakMap<PartitionLog, Map<number, true>>()
   /** By child and connection. */
   readonly #queues = new Map<PartitionLog, Map<number, Queue>>()
   readonly #departures = new WeakMap<PartitionLog, Departures>()
@@ -145,9 +145,12 @@ export class Newcomers {
   }
 
   #admit(log: PartitionLog, connectionId: number): void {
-    const admitted = this.#admitted.get(log) ?? new Set<number>()
-    if (admitted.size >= CONNECTIONS_MAX) admitted.delete(admitted.values().next().value!)
-    this.#admitted.set(log, admitted.add(connectionId))
+    setNewest(
+      this.#admitted.getOrInsertComputed(log, () => new Map()),
+      connectionId,
+      true,
+      CONNECTIONS_MAX,
+    )
   }
 
   #mayPass(log: PartitionLog, queue: Queue, nowMs: number, mayAsk: boolean): boolean {
