@@ -6,9 +6,9 @@
 // Invariant: each line is stored, or is counted in a notice on standard error. A process that exits gets no event any
 // more, so nothing else would reach anybody.
 import { realClock } from '../../base/lib/real-env.ts'
+import { within } from '../../base/lib/within.ts'
 import { EngineError, RecordTooLargeError, unstoredInWords, withUnstored } from '../../client/log/errors.ts'
 import { writeNotice } from '../../client/producer/exit-notice.ts'
-import { pause } from '../../client/routing/retries.ts'
 import type { Log } from '../node-api/log.ts'
 import type { Topic } from '../node-api/topic.ts'
 
@@ -81,11 +81,11 @@ export class LineQueue {
   /** Waits for room. Resolves to false if it has got none, and no line has left the memory meanwhile. */
   async #makesProgress(): Promise<boolean> {
     const countBefore = this.#settledCount
-    const waited = new AbortController()
-    const hasRoom = await Promise.race([
+    const hasRoom = await within(
+      STALL_MS,
       this.#log.ready().then(() => true),
-      pause(STALL_MS, waited.signal).then(() => false),
-    ]).finally(() => waited.abort())
+      { keepsAlive: true },
+    )
     return hasRoom || this.#settledCount > countBefore
   }
 

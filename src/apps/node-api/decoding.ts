@@ -1,7 +1,7 @@
 // Decodes a value for its handler, and tells whose fault a failure is. Only the record's own may give it up at once.
 
 import { isPromise } from 'node:util/types'
-import { withinTime } from '../../client/handling/time-limit.ts'
+import { within } from '../../base/lib/within.ts'
 import { DependencyError, RegistryUnavailableError, SchemaError } from '../../client/log/errors.ts'
 import { causesOf, failureOf } from './failure-text.ts'
 import type { Schemas } from './schemas.ts'
@@ -39,11 +39,13 @@ export function decodingBySchema(schemas: Schemas): Decode {
  * told is the function's own error, which uses an attempt as a handler's does.
  */
 export function decodingJson(decodeJson: Decode, limitMs: number): Decode {
-  const onOverdue = () => Promise.reject(new DependencyError(`the json function has run for over ${limitMs} ms`))
+  const limit = {
+    onOverdue: () => Promise.reject(new DependencyError(`the json function has run for over ${limitMs} ms`)),
+  }
   return (topic, record) => {
     try {
       const value = decodeJson(topic, record)
-      return isPromise(value) ? withinTime(limitMs, value.catch(rethrowRejection), onOverdue) : value
+      return isPromise(value) ? within(limitMs, value.catch(rethrowRejection), limit) : value
     } catch (error) {
       throw outageBehind(error as Error) ?? error
     }

@@ -2,7 +2,7 @@
 
 import type { EventEmitter } from 'node:events'
 import { realClock } from '../../base/lib/real-env.ts'
-import { withinTime } from '../../client/handling/time-limit.ts'
+import { within } from '../../base/lib/within.ts'
 import { FencedError } from '../../client/log/errors.ts'
 import type { Notify } from '../../client/routing/retries.ts'
 import { stackOf } from './failure-text.ts'
@@ -87,9 +87,9 @@ export class Reports {
   /** An `onError` may hang for the same cause as its handler, and must not hold up the next attempt for ever. */
   async #withinTimeout(running: unknown): Promise<void> {
     const { handlerTimeoutMs } = this.#settings
-    await withinTime(handlerTimeoutMs, running, () =>
-      this.notify(`onError has run for over ${handlerTimeoutMs} ms, and is no longer waited for`),
-    )
+    await within(handlerTimeoutMs, running, {
+      onOverdue: () => this.notify(`onError has run for over ${handlerTimeoutMs} ms, and is no longer waited for`),
+    })
   }
 
   onChange(change: 'assigned' | 'revoked', partitions: PartitionName[]): void {

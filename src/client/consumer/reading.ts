@@ -22,10 +22,11 @@ import { Alarm } from '../../base/lib/alarm.ts'
 import { Queue } from '../../base/lib/queue.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { clearInterval, setInterval } from '../../base/lib/timers.ts'
+import { within } from '../../base/lib/within.ts'
 import { Cooling } from '../handling/cooling.ts'
 import { HandlerCall, type Thrown } from '../handling/handler-call.ts'
 import { FIXED_BACKOFF_MS } from '../handling/outcome.ts'
-import { timeoutError, withinTime } from '../handling/time-limit.ts'
+import { timeoutError } from '../handling/time-limit.ts'
 import { TimeSlice } from '../handling/time-slice.ts'
 import type { SpareSignals } from '../handling/watched-signal.ts'
 import { BACKOFF_MS, RETRY_TIMEOUT_MS } from '../routing/retries.ts'
@@ -284,7 +285,7 @@ export class Reading<Decoded extends DecodedRecord> {
   /** Applies the handlers' timeout to other code of the program, which `subject` names in the error. */
   async withinTimeout<Result>(subject: string, run: () => Result | Promise<Result>): Promise<Result> {
     const limitMs = this.options.handlerTimeoutMs
-    return withinTime(limitMs, run(), () => Promise.reject(timeoutError(subject, limitMs)))
+    return within(limitMs, run(), { onOverdue: () => Promise.reject(timeoutError(subject, limitMs)) })
   }
 
   /** Tells the program of an error. Resolves to false if the reading fails for it, or has lost the partition. */

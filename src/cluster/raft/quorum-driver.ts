@@ -13,6 +13,7 @@
 // `failed` resolves to it. Nothing is retried.
 
 import { nextTurn } from '../../base/lib/timers.ts'
+import { within } from '../../base/lib/within.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
@@ -274,7 +275,7 @@ export class QuorumDriver {
       else {
         this.#push({ type: 'resign' })
         await this.#running
-        await Promise.race([this.#connections.idle(), env.clock.sleep(RESIGNATION_MS)])
+        await within(RESIGNATION_MS, this.#connections.idle(), { clock: env.clock })
       }
     }
     await this.#snapshotting

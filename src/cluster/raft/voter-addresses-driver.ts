@@ -3,6 +3,7 @@
 //
 // Control thread. Nobody waits long for a probe: a voter's fetch is queued behind its request, and it asks again.
 import type { Clock } from '../../base/lib/env.ts'
+import { within } from '../../base/lib/within.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Voter, WRONG_ADDRESS } from './machine/replicas.ts'
 
@@ -72,7 +73,7 @@ export class VoterAddresses {
     probe.running ??= this.#send(voter).then(
       (failure) => void Object.assign(probe, { running: null, endedMs: this.#clock.nowMs(), failure }),
     )
-    await Promise.race([probe.running, this.#clock.sleep(WAIT_MS)])
+    await within(WAIT_MS, probe.running, { clock: this.#clock })
     return probe.failure
   }
 }

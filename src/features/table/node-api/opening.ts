@@ -4,6 +4,7 @@ import type { LogHost } from '../../../apps/node-api/node-api-feature.ts'
 import { Opening } from '../../../apps/node-api/opening.ts'
 import type { JsonOptions } from '../../../apps/node-api/values.ts'
 import { checkOptions, checkWholeNumber } from '../../../base/config/options.ts'
+import { within } from '../../../base/lib/within.ts'
 import { ConnectionError } from '../../../client/connection.ts'
 import { TopicNotFoundError } from '../../../client/log/errors.ts'
 import { TableError, withRights } from './errors.ts'
@@ -12,7 +13,6 @@ import type { TableOptions } from './shapes.ts'
 import { checkTtl, Table } from './table.ts'
 import { configsOfNewTopic } from './topic-rules.ts'
 import { Values } from './values.ts'
-import { withinMs } from './within.ts'
 
 const ID_WINDOW_MS = 600_000
 const ID_WINDOW_MS_MAX = 365 * 86_400_000
@@ -50,8 +50,8 @@ export async function openTable(host: LogHost, name: string, options: AnyOptions
   const { json = false, schema, partitioner } = options
 
   const finding = host.topic(name, { ...ofTopic, config }).catch((error) => Promise.reject(withRights(name, error)))
-  const topic = await withinMs(finding, timeoutMs)
-  if (topic === null)
+  const topic = await within(timeoutMs, finding, { keepsAlive: true })
+  if (topic === undefined)
     throw new TableError(`${name}: gave up opening after ${timeoutMs / 1000} s: no broker has described the topic`)
 
   // The log may have begun to close meanwhile, and would not know of the table.

@@ -5,6 +5,7 @@
 
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
+import { within } from '../../../base/lib/within.ts'
 import type { Caller } from '../../../base/model/caller.ts'
 import type { ControllerCall } from '../../../base/model/controller-calls.ts'
 import {
@@ -153,7 +154,7 @@ export class Forwarding {
       if (error instanceof NoControllerError) return null
       throw error
     })
-    const response = await Promise.race([allocated, clock.sleep(PRODUCER_IDS_MS_MAX).then(() => null)])
+    const response = await within(PRODUCER_IDS_MS_MAX, allocated, { clock, onOverdue: () => null })
     const error = (response === null ? ErrorCode.CoordinatorNotAvailable : response.errorCode) as ErrorCode
     if (response === null || error !== ErrorCode.None) return { error: { code: error, message: errorName(error) } }
     return { error: null, first: response.producerIdStart, count: response.producerIdLen }

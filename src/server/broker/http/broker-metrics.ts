@@ -6,7 +6,8 @@
 
 import { spaceOf } from '../../../base/lib/file-system-space.ts'
 import type { Calls } from '../../../base/lib/thread-calls.ts'
-import { clearTimeout, nextTurn, setTimeout } from '../../../base/lib/timers.ts'
+import { nextTurn } from '../../../base/lib/timers.ts'
+import { within } from '../../../base/lib/within.ts'
 import { errorName } from '../../../base/model/error-codes.ts'
 import type { RankedTraffic } from '../../../base/model/private-calls.ts'
 import { REBALANCE_CAUSES } from '../../../base/model/rebalance-causes.ts'
@@ -263,21 +264,13 @@ export class BrokerMetrics {
   /** Resolves to the result of each shard by its number: null if it timed out, and a hole if it does not run. */
   async #collect<Result>(request: (shard: Shard) => Promise<Result>): Promise<(Result | null)[]> {
     const { shards, stateTimeoutMs } = this.#options
-    let timer: NodeJS.Timeout | undefined
-    const timeout = new Promise<null>((resolve) => {
-      timer = setTimeout(() => resolve(null), stateTimeoutMs)
-    })
-    try {
-      const results: (Result | null)[] = []
-      await Promise.all(
-        shards().map(async ({ index, shared }) => {
-          results[index] = await Promise.race([request(shared), timeout])
-        }),
-      )
-      return results
-    } finally {
-      clearTimeout(timer)
-    }
+    const results: (Result | null)[] = []
+    await Promise.all(
+      shards().map(async ({ index, shared }) => {
+        results[index] = await within(stateTimeoutMs, request(shared), { onOverdue: () => null, keepsAlive: true })
+      }),
+    )
+    return results
   }
 
   async #ofFeatures(states: readonly (ShardState | null)[]): Promise<Family[]> {

@@ -5,6 +5,7 @@
 // session counts from when that arrived.
 import type { Clock } from '../../../base/lib/env.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
+import { within } from '../../../base/lib/within.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { LeaseClaim, LeaseResponse } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import type { LeaseMemory } from '../../shard/produce/lease-memory.ts'
@@ -92,7 +93,7 @@ export class LeaseDriver {
       }
       return false
     }
-    if (await Promise.race([waitForFollowers(), clock.sleep(waitMs)])) return
+    if (await within(waitMs, waitForFollowers(), { clock })) return
     log.warn(
       { waitMs },
       'in-sync followers lack records that were acknowledged with acks=1, and the broker stops all the same',

@@ -6,6 +6,7 @@ import { formatAddress } from '../../../base/config/listeners.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { isSameValue } from '../../../base/lib/same-value.ts'
+import { within } from '../../../base/lib/within.ts'
 import type { FailingLink, LinkReport, StrandedPartition } from '../../../base/model/health/links.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type {
@@ -89,7 +90,7 @@ export class NodeLinks {
   async report(): Promise<LinkReport> {
     const { clock, shards } = this.#options
     // Standby controllers do not talk to each other, so only a probe shows whether they could hold an election.
-    if (this.#isServing) await Promise.race([this.#controllers.run(REPORT_AGE_MS_MAX), clock.sleep(LATE_MS + 1)])
+    if (this.#isServing) await within(LATE_MS + 1, this.#controllers.run(REPORT_AGE_MS_MAX), { clock })
     const all = this.#heardLinks.length === 0 ? [] : await shards.strandedPartitions()
     const stranded = all.sort((a, b) => b.lostCount - a.lostCount).slice(0, STRANDED_MAX)
     return {

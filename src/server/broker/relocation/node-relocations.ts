@@ -9,6 +9,8 @@ import { LOG_DIRS_RATE } from '../../../base/config/replication-rates.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Env } from '../../../base/lib/env.ts'
+import { setNewest } from '../../../base/lib/set-newest.ts'
+import { within } from '../../../base/lib/within.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import type { RelocationReport, RelocationState } from '../../../base/model/private-calls.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
@@ -158,7 +160,7 @@ export class NodeRelocations {
     if (!this.#isOpen) return
     this.#isOpen = false
     const closed = this.#queue.close().then(() => this.whenStored().catch(this.#options.onFatal))
-    await Promise.race([closed, this.#options.env.clock.sleep(CLOSE_MS_MAX)])
+    await within(CLOSE_MS_MAX, closed, { clock: this.#options.env.clock })
   }
 
   // --- requests ------------------------------------------------------------------------------------------------------
@@ -233,9 +235,7 @@ export class NodeRelocations {
   /** The controller chooses a new replica's directory, so the replica moves as soon as it is here. */
   #await(key: string, to: number): void {
     if (this.#search.roots.length < 2) return
-    this.#awaited.delete(key)
-    if (this.#awaited.size === AWAITED_MAX) this.#awaited.delete(this.#awaited.keys().next().value!)
-    this.#awaited.set(key, to)
+    setNewest(this.#awaited, key, to, AWAITED_MAX)
     if (this.#isListening) return
     this.#isListening = true
     const onChanged = (topic: TopicImage, partition: number) => {

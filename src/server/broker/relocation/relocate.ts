@@ -4,6 +4,7 @@
 // Thread: control. The shards' part is in server/shard/relocation/.
 // Invariant: nothing is appended to the copy before the note of the switch is durable, nor to the original after it.
 import { type Clock, type Disk, DiskError } from '../../../base/lib/env.ts'
+import { within } from '../../../base/lib/within.ts'
 import { directoryOfShard } from '../../../storage/shard-storage/placement.ts'
 import type { CopyProgress } from '../../../storage/shard-storage/relocation/log-copy.ts'
 import {
@@ -167,7 +168,7 @@ class Relocation {
     const { clock } = this.#options
     const prepared = this.#source.prepareSwitch()
     while (!this.#order.isCancelled()) {
-      const outcome = await Promise.race([prepared, clock.sleep(BRIEF_WAIT_MS).then(() => UNDRAINED)])
+      const outcome = await within(BRIEF_WAIT_MS, prepared, { clock, onOverdue: () => UNDRAINED })
       if (outcome !== UNDRAINED) return outcome
       this.#order.onWaiting((await this.#blamingDisk(UNDRAINED)).reason)
     }

@@ -3,6 +3,7 @@
 //
 // Owner: the shard. Invariant: one measurement runs at a time, and only a scrape begins one.
 import type { Clock } from '../../../base/lib/env.ts'
+import { within } from '../../../base/lib/within.ts'
 import type { GroupLags } from './group-lags.ts'
 import { REPORT_MS_MAX } from './leader-offsets.ts'
 
@@ -36,7 +37,7 @@ export class LagScrapes {
       .finally(() => {
         this.#running = null
       })
-    await Promise.race([this.#running, this.#clock.sleep(WAIT_MS_MAX)])
+    await within(WAIT_MS_MAX, this.#running, { clock: this.#clock })
 
     if (this.#last === null) return NO_RESULT
     const ageMs = Math.max(0, nowMs - this.#last.beganMs)
