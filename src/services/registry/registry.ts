@@ -18,7 +18,7 @@ import { Store } from './store.ts'
 /** A produce request waits this long for `_schemas`, and is then retried by its client. */
 const VALIDATION_PATIENCE_MS = 1000
 
-/** `URLPattern` would resolve dot segments, even escaped ones, and take `/config/%2E` for the config of all subjects. */
+/** `URLPattern` resolves even escaped dot segments, and would take `/config/%2E` for the config of all subjects. */
 const TABLE = Object.entries(ROUTES).map(([route, handle]) => {
   const [method, path = ''] = route.split(' ')
   return {

@@ -69,7 +69,8 @@ test.each([
   ...(process.platform === 'darwin' ? [] : [['a copy from macOS', 'données'.normalize('NFD')]]),
 ])('a node does not begin empty beside the directory that %s has made', (_, name) => {
   const root = mkdtempSync(join(folder, 'data-'))
-  const [named, used] = [join(root, 'données'), join(root, name!)]
+  const named = join(root, 'données')
+  const used = join(root, name!)
   const refusal = `but ${used} exists, whose name differs only in its encoding: while no broker runs, rename that to ${named}`
   const loadWith = (key: string) => () => load(`${key}=${withSlashes(named)}`)
   mkdirSync(used)

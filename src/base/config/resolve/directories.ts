@@ -34,10 +34,10 @@ function resolveDirectory(name: string, key: keyof Values, report: Report): stri
   return directory
 }
 
-/** Returns where Apache Kafka or an earlier release has put the data for the same setting, if that is elsewhere. */
+/** Returns the directory that holds the data under a misread or differently composed form of the same name. */
 function dataBeside(directory: string): string | undefined {
   const spellings = [
-    // Apache Kafka reads every settings file as ISO-8859-1, and the first release read each as UTF-8.
+    // Apache Kafka reads every settings file as ISO-8859-1. Data may also stem from ISO-8859-1 that was read as UTF-8.
     Buffer.from(directory).toString('latin1'),
     ...(/^[\0-\xff]*$/.test(directory) ? [Buffer.from(directory, 'latin1').toString()] : []),
     // macOS stores accents as characters of their own.
