@@ -131,7 +131,8 @@ const imported = defineConfig({
 const required = defineConfig({
   input: exported,
   platform: 'node',
-  external: PACKAGE,
+  // Jest cannot require an ES module, and these have no other form.
+  external: (id) => PACKAGE.test(id) && !['p-limit', 'yocto-queue'].includes(id),
   plugins: [declarations('.cts')],
   output: {
     dir: 'dist/cjs',

@@ -1,11 +1,11 @@
 // The shards of one node without sockets or threads: real shards on a fake disk, ticked by hand. So the power can be
 // cut at every write, and what is recovered can be compared with what was acknowledged.
 
+import pLimit from 'p-limit'
 import { KAFKA_KEYS } from '../../src/base/config/kafka-keys.ts'
 import { journalBatchBytesMax, LIMITS, replicationBytes } from '../../src/base/config/limits.ts'
 import { loadSettings, type Settings } from '../../src/base/config/settings.ts'
 import type { Clock } from '../../src/base/lib/env.ts'
-import { Limited } from '../../src/base/lib/limited.ts'
 import { NodeTime } from '../../src/base/lib/node-time.ts'
 import { HOUR_MS } from '../../src/base/lib/units.ts'
 import { Arena, ArenaView } from '../../src/base/memory/arena.ts'
@@ -307,7 +307,7 @@ export class SmallNode {
 
   /** Does what the control thread does with the threads of shards. A test applies no metadata during a change. */
   #shardThreads(): ShardThreads {
-    const tasks = new Limited(1)
+    const tasks = pLimit(1)
     return {
       directories: this.#paths.length,
       enginePlacement: null,
@@ -326,7 +326,7 @@ export class SmallNode {
         shard.core.arena.bytes.fill(0)
         await removeOldJournals(this.disk, shard.options.directory, (each) => each === index)
       },
-      withoutMetadata: (task) => tasks.run(task),
+      withoutMetadata: (task) => tasks(task),
       onShards: ({ staying }) =>
         void this.shards.splice(0, this.shards.length, ...staying.map((index) => this.#threads[index]!)),
       sleep: this.clock.sleep,

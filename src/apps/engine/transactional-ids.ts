@@ -5,9 +5,9 @@
 //
 // Invariant: an id is in the file before its transaction sends a record, unless the program has had a notice. Without
 // the file nothing is lost: the transaction ends by its timeout.
+import pLimit from 'p-limit'
 import type { Disk } from '../../base/lib/env.ts'
 import { readSpareFile, replaceSmallFile } from '../../base/lib/files.ts'
-import { Limited } from '../../base/lib/limited.ts'
 import type { Notify } from '../../client/routing/retries.ts'
 
 const FILE_NAME = '.engine-transactional-ids'
@@ -19,7 +19,7 @@ export class TransactionalIds {
   readonly #notify: Notify
   /** The ids of this run. */
   readonly #own = new Set<string>()
-  readonly #writes = new Limited(1)
+  readonly #writes = pLimit(1)
   #earlier: readonly string[] = []
 
   constructor(disk: Disk, dir: string, notify: Notify) {
@@ -58,7 +58,7 @@ export class TransactionalIds {
   }
 
   #write(): Promise<void> {
-    return this.#writes.run(async () => {
+    return this.#writes(async () => {
       const text = JSON.stringify([...this.abandoned, ...this.#own])
       await replaceSmallFile(this.#disk, this.#path, text).catch((error) =>
         this.#notify(`${this.#path} cannot be written, ${CONSEQUENCE}: ${error.message}`),

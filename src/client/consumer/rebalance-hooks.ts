@@ -4,7 +4,7 @@
 // Invariant: while a hook is due or running, no partition begins and no leaving one is released. So `onAssigned` comes
 // before a partition's first handler, and `onRevoked` between its last handler and its last commit.
 
-import { Limited } from '../../base/lib/limited.ts'
+import pLimit from 'p-limit'
 import { FIXED_BACKOFF_MS } from '../handling/outcome.ts'
 import type { TopicPartition } from '../partitions.ts'
 import { pause } from '../routing/retries.ts'
@@ -22,7 +22,7 @@ export interface Hooks {
 export class RebalanceHooks<Decoded extends DecodedRecord> {
   readonly #reading: Reading<Decoded>
   readonly #hooks: Hooks
-  readonly #turns = new Limited(1)
+  readonly #turns = pLimit(1)
   /** The hooks know these partitions as the program's own. */
   #knownByName = new Map<string, AssignedPartition<Decoded>>()
   #dueCount = 0
@@ -65,8 +65,7 @@ export class RebalanceHooks<Decoded extends DecodedRecord> {
 
   #run(work: () => Promise<unknown>): void {
     this.#dueCount++
-    this.#turns
-      .run(work)
+    this.#turns(work)
       .catch(this.#reading.fail)
       .finally(() => {
         this.#dueCount--

@@ -2,8 +2,9 @@
 // fails, and the shard retries later.
 //
 // Thread: control. A new rate reaches the passes that are running. A pass keeps the memory that it began with.
+
 import type { MessagePort } from 'node:worker_threads'
-import { Limited } from '../../base/lib/limited.ts'
+import pLimit from 'p-limit'
 import { WorkerPool } from '../../base/lib/worker-pool.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { CleaningMemory, CleaningReport } from './clean-log.ts'
@@ -27,7 +28,7 @@ export class CleanerPool {
   /** Null if passes run in the calling thread. */
   readonly #threads: WorkerPool | null
   readonly #shardsMax: number
-  readonly #turns = new Limited(1)
+  readonly #turns = pLimit(1)
   /** Each thread's share of the rate: see `CleaningTask`. Only this thread stores it, and the passes load it. */
   readonly #rate = new Uint32Array(new SharedArrayBuffer(Uint32Array.BYTES_PER_ELEMENT))
   /** Each thread's share of the memory. */
@@ -55,7 +56,7 @@ export class CleanerPool {
     // No thread reaches 4 GiB a second, so a share that does not fit is no limit.
     const share = Math.ceil(bytesPerSecond / count)
     Atomics.store(this.#rate, 0, share > 0 && share < 2 ** 32 ? share : 0)
-    this.#turns.setLimit(isUnbounded ? Math.ceil(this.#shardsMax / SHARDS_A_THREAD) : count)
+    this.#turns.concurrency = isUnbounded ? Math.ceil(this.#shardsMax / SHARDS_A_THREAD) : count
   }
 
   async clean(job: CleaningJob, port: MessagePort): Promise<CleaningReport | null> {
@@ -69,7 +70,7 @@ export class CleanerPool {
     })
     if (threads === null) return (await import('./cleaner-thread.ts')).default(task())
     // piscina derives this option's type from the wrong overload of `postMessage`.
-    return this.#turns.run(() => threads.run(task(), { transferList: [port] as never }))
+    return this.#turns(() => threads.run(task(), { transferList: [port] as never }))
   }
 
   async close(): Promise<void> {

@@ -2,7 +2,7 @@
 //
 // Thread: control.
 
-import { Limited } from '../../../base/lib/limited.ts'
+import pLimit from 'p-limit'
 import { Operation } from '../../../base/model/acl.ts'
 import { Cluster } from '../../../client/admin/cluster.ts'
 import { isRequestFailure } from '../../../client/client.ts'
@@ -22,12 +22,12 @@ import type { ReadersQuestion, ReadersVerdict } from '../model/calls.ts'
 export class ReaderJudge {
   ownRoute: ServingNode['ownRoute'] = null
   /** A check holds the descriptions of all groups that read the topic, so only one runs at a time. */
-  readonly #turns = new Limited(1)
+  readonly #turns = pLimit(1)
 
   async judge(question: ReadersQuestion, user: AuthorizationContext): Promise<ReadersVerdict | null> {
     if (!isTopicAllowed(user, Operation.Alter, question.topic)) throw new Error(topicDenied.message)
     const mayDescribe = (group: string) => isGroupAllowed(silently(user), Operation.Describe, group)
-    return this.#turns.run(() => this.#ask(question, mayDescribe))
+    return this.#turns(() => this.#ask(question, mayDescribe))
   }
 
   async #ask(question: ReadersQuestion, mayDescribe: (group: string) => boolean): Promise<ReadersVerdict | null> {

@@ -16,7 +16,7 @@
 // copied everything else for its topics, found their groups without members, and last found that the source
 // had taken no more records. In any other order, a late record or commit could be left behind.
 
-import { Limited } from '../../../base/lib/limited.ts'
+import pLimit from 'p-limit'
 import { isSameValue } from '../../../base/lib/same-value.ts'
 import { partitionsOf } from '../../../client/routing/metadata.ts'
 import { changeMirrors, type ViewedTopic } from '../admin/mirrors.ts'
@@ -61,7 +61,7 @@ export class SourceSync {
   readonly #registryComparer = new RegistryComparer()
   readonly #lastKnown = new LastKnownRemarks()
   /** Only one pass or rehearsal runs at a time, because each relies on the memory of what the one before has copied. */
-  readonly #oneAtATime = new Limited(1)
+  readonly #oneAtATime = pLimit(1)
   #source: SourceCluster | null = null
 
   constructor(
@@ -87,7 +87,7 @@ export class SourceSync {
    * be read at the start. Any later error is part of the outcome.
    */
   runPass(): Promise<PassOutcome | null> {
-    return this.#oneAtATime.run(async () => {
+    return this.#oneAtATime(async () => {
       const local = await this.#readLocalMirrors()
       const link = local.view.links.find(({ name }) => name === this.#sourceName)
       if (link === undefined) return null
@@ -131,7 +131,7 @@ export class SourceSync {
    * `mirroring`, it only validates.
    */
   rehearse(topicNames: readonly string[]): Promise<Rehearsal> {
-    return this.#oneAtATime.run(async () => {
+    return this.#oneAtATime(async () => {
       const local = await this.#readLocalMirrors()
       const link = local.view.links.find(({ name }) => name === this.#sourceName)
       if (link === undefined) throw new Error(`there is no mirror ${this.#sourceName}`)

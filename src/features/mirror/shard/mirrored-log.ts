@@ -3,8 +3,8 @@
 // Owner: the shard, while it leads the partition in one leader epoch.
 // Invariants: one change of the log is in flight at a time. At most one response is appended and not committed.
 
+import type { LimitFunction } from 'p-limit'
 import { Alarm } from '../../../base/lib/alarm.ts'
-import type { Limited } from '../../../base/lib/limited.ts'
 import { holesInWords } from '../../../base/model/damage.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { fingerprintOf } from '../../../base/wire/batch-fingerprint.ts'
@@ -42,7 +42,7 @@ const NO_ROOM_MS = 2
 export interface MirrorHost extends CopyHost {
   readonly changes: FollowerChanges
   /** It limits the logs whose files are open for a phase's work. */
-  readonly turns: Limited
+  readonly turns: LimitFunction
   linkOf(source: string): MirrorLink
 }
 
@@ -109,7 +109,7 @@ export class MirroredLog implements MirrorPartition {
 
   /** Begins the work that the phase requires, unless it is done. What fails is tried again at the next call. */
   advance(): void {
-    if (this.work === null && this.#due !== null) this.#run(() => this.#host.turns.run(async () => this.#due?.()))
+    if (this.work === null && this.#due !== null) this.#run(() => this.#host.turns(async () => this.#due?.()))
   }
 
   get #due(): (() => Promise<void>) | null {

@@ -16,9 +16,9 @@
 // - Readers get room in the order of their arrival. Reading ahead fills at most half of the cache, and stops while a
 //   reader waits for room, so a guess about the future never displaces a chunk that is needed now.
 
+import pLimit from 'p-limit'
 import type { DiskFile, Env } from '../../../base/lib/env.ts'
 import { freeIfAlone } from '../../../base/lib/free-now.ts'
-import { Limited } from '../../../base/lib/limited.ts'
 import { isWithoutRoom } from '../../../base/lib/patient-disk.ts'
 import { CACHE_FILES_MAX, type DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
 import { type LoadedChunk, UNREAD_MS_MAX } from './contract.ts'
@@ -82,10 +82,10 @@ export class ChunkCache {
   readonly #chunks = new Map<string, CachedChunk>()
   readonly #freeHolders: number[]
   /** Readers whose chunk is not cached queue here for room. */
-  readonly #admissions = new Limited(1)
-  readonly #fileCreations = new Limited(1)
-  readonly #loads = new Limited(LOADS_AT_ONCE)
-  readonly #localChecks = new Limited(LOCAL_CHECKS_AT_ONCE)
+  readonly #admissions = pLimit(1)
+  readonly #fileCreations = pLimit(1)
+  readonly #loads = pLimit(LOADS_AT_ONCE)
+  readonly #localChecks = pLimit(LOCAL_CHECKS_AT_ONCE)
   #usesLocalFiles = false
   #isReaderWaiting = false
   /** This limit replaces `#bytesMax` until the given time. */
@@ -109,7 +109,7 @@ export class ChunkCache {
   async take(request: ChunkRequest): Promise<Omit<LoadedChunk, 'aborted'>> {
     const { holder, loaded } = this.#chunks.has(request.key)
       ? this.#holdForReader(request)
-      : await this.#admissions.run(() => this.#holdWhenThereIsRoom(request))
+      : await this.#admissions(() => this.#holdWhenThereIsRoom(request))
 
     try {
       const { file, batches } = await loaded
@@ -199,7 +199,7 @@ export class ChunkCache {
     const chunk: CachedChunk = {
       length,
       holder: this.#freeHolders.pop()!,
-      loaded: this.#loads.run(() => this.#load(request)),
+      loaded: this.#loads(() => this.#load(request)),
       reservedUntilMs: 0,
     }
     this.#chunks.set(key, chunk)
@@ -220,7 +220,7 @@ export class ChunkCache {
   async #load(request: ChunkRequest): Promise<ChunkFile> {
     const localFile = await request.openLocal()
     if (!localFile) return this.#download(request)
-    return this.#localChecks.run(() => this.#checkLocal(request, localFile))
+    return this.#localChecks(() => this.#checkLocal(request, localFile))
   }
 
   async #checkLocal(request: ChunkRequest, file: DiskFile): Promise<ChunkFile> {
@@ -238,7 +238,7 @@ export class ChunkCache {
     const bytes = await request.download()
     const batches = batchTableOf(bytes, bytes.length, request.endOffset)
 
-    const file = await this.#fileCreations.run(() => this.#createUnlinkedFile())
+    const file = await this.#fileCreations(() => this.#createUnlinkedFile())
     try {
       await file.write(bytes, 0)
       return { file, batches }

@@ -10,7 +10,7 @@
 // never change and their names are never reused: an outdated manifest can lack an offset or name a removed object, and
 // either makes the read fail. It is then tried once more with a fresh manifest.
 
-import { Limited } from '../../../base/lib/limited.ts'
+import pLimit from 'p-limit'
 import type { Native } from '../../../base/native/contract.ts'
 import { fingerprintOf } from '../../../base/wire/batch-fingerprint.ts'
 import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
@@ -50,7 +50,7 @@ interface ReadableRuns {
 /** The public methods are those of `TierApi`, and are described there. */
 export class EvictedReads {
   readonly #options: EvictedReadsOptions
-  readonly #searches = new Limited(SEARCHES_AT_ONCE)
+  readonly #searches = pLimit(SEARCHES_AT_ONCE)
 
   constructor(options: EvictedReadsOptions) {
     this.#options = options
@@ -80,7 +80,7 @@ export class EvictedReads {
       if (timestamp === null) return reader.findLargest(runsUpToEnd, evicted.from)
       return reader.findTime(runsUpToEnd, evicted.from, timestamp)
     }
-    return this.#searches.run(() => this.#read(place, evicted, search))
+    return this.#searches(() => this.#read(place, evicted, search))
   }
 
   fingerprintAt(place: Place, offset: number): Promise<number | null> {
@@ -88,7 +88,7 @@ export class EvictedReads {
       const { value: firstBatch } = await reader.batches(runsUpToEnd, offset).next()
       return firstBatch ? fingerprintOf(firstBatch.view, offset) : null
     }
-    return this.#searches.run(() => this.#read(place, { from: offset, to: offset + 1 }, search))
+    return this.#searches(() => this.#read(place, { from: offset, to: offset + 1 }, search))
   }
 
   producersAt(place: Place, offset: number): Promise<readonly SnapshotProducer[]> {

@@ -10,10 +10,11 @@
 // - No manifest is written before the store has passed the test of its conditional writes, on which all fencing rests.
 // - A topic writes only to its own default folder, or to one that a restore has handed over to it: see `#ownsFolder`.
 
+import pLimit from 'p-limit'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Env } from '../../../base/lib/env.ts'
-import { forEachLimited, Limited } from '../../../base/lib/limited.ts'
+import { forEachLimited } from '../../../base/lib/limited.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import type { NodeRoute } from '../../../client/routing/node-link.ts'
 import { KeyHash } from '../../../storage/cleaner/key-hash.ts'
@@ -79,9 +80,9 @@ export class Tier implements TierApi {
   readonly #savedStates: SavedStates
   readonly #marks: DamageMarks
   readonly #reads: EvictedReads
-  readonly #checks = new Limited(CHECKS_AT_ONCE)
-  readonly #uploads = new Limited(UPLOADS_AT_ONCE)
-  readonly #compactions = new Limited(COMPACTIONS_AT_ONCE)
+  readonly #checks = pLimit(CHECKS_AT_ONCE)
+  readonly #uploads = pLimit(UPLOADS_AT_ONCE)
+  readonly #compactions = pLimit(COMPACTIONS_AT_ONCE)
   readonly #transferredBytes = { uploaded: 0, downloaded: 0 }
   /** The test of the store's conditional writes, while it is under way or once it has given a verdict. */
   #storeProbe: Promise<void> | null = null
@@ -166,7 +167,7 @@ export class Tier implements TierApi {
       const context = { writer, reader, transfers: this.#transfers, hash, memory }
       return compactRuns(leader, job, context).catch((error) => this.#marks.markAndRethrow(folder, error))
     }
-    return this.#compactions.run(() => this.#changeAsLeader(place, leader, compactPartition))
+    return this.#compactions(() => this.#changeAsLeader(place, leader, compactPartition))
   }
 
   async check(place: Place, runs: readonly Run[]): Promise<Map<string, string>> {
@@ -175,7 +176,7 @@ export class Tier implements TierApi {
 
     await forEachLimited(runs, CHECKS_AT_ONCE, async (run) => {
       const depth = this.#checkDepthFor(run)
-      const damage = await this.#checks.run(() => checker.check(run, depth))
+      const damage = await this.#checks(() => checker.check(run, depth))
       if (damage !== null) {
         damages.set(run.name, damage.message)
         await this.#marks.addIfListed(folder, damage)
@@ -238,7 +239,7 @@ export class Tier implements TierApi {
     await forEachLimited(partitions, REMOVALS_AT_ONCE, async (partition) => {
       const place = { folder: topicFolder, partition, topicId }
       const { folder, writer } = this.#partitionAt(place)
-      const wasPartitionEmpty = await writer.changeQueue.run(() =>
+      const wasPartitionEmpty = await writer.changeQueue(() =>
         removePartition(folder, tombstoneManifest, hasDeleteDelayPassed),
       )
       if (!wasPartitionEmpty) wasNothingLeft = false
@@ -347,7 +348,7 @@ export class Tier implements TierApi {
     const { env } = this.#options
     const transfers = this.#transfers
     return (upload, runName) =>
-      this.#uploads.run(() => {
+      this.#uploads(() => {
         // The writer allocates its buffer, so it is created only when the upload's turn has come.
         const runWriter = new RunWriter(folder, runName, transfers, upload.bytes)
         return uploadSegment(upload, runWriter, env, transfers)

@@ -3,8 +3,8 @@
 //
 // Thread: control.
 
+import pLimit from 'p-limit'
 import type { Env } from '../../../base/lib/env.ts'
-import { Limited } from '../../../base/lib/limited.ts'
 import type { Notifications } from '../../../base/lib/thread-calls.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import type { ImageCopy } from '../../../cluster/metadata/image.ts'
@@ -52,7 +52,7 @@ export class RunningShards implements ShardThreads {
   /** Every shard whose thread runs. */
   readonly #threads = new Map<number, ShardHandle>()
   readonly #settings = new Map<Setting, (shard: ShardHandle) => void>()
-  readonly #tasks = new Limited(1)
+  readonly #tasks = pLimit(1)
   /**
    * The metadata that is held back while the shards recover or change, because the set of logs must not change then.
    */
@@ -100,7 +100,7 @@ export class RunningShards implements ShardThreads {
   }
 
   withoutMetadata<Result>(task: () => Promise<Result>): Promise<Result> {
-    return this.#tasks.run(() => {
+    return this.#tasks(() => {
       this.#held = []
       return task().finally(() => this.sendHeld())
     })

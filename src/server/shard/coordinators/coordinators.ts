@@ -4,9 +4,9 @@
 // Owner: the shard. A new coordinator first replays its partition in slices. Meanwhile requests get
 // COORDINATOR_LOAD_IN_PROGRESS.
 
+import pLimit from 'p-limit'
 import { Deadlines } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'
-import { Limited } from '../../../base/lib/limited.ts'
 import type { Pieces } from '../../../base/memory/pieces.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
@@ -70,7 +70,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   readonly awaitCommitted: CoordinatorHost['awaitCommitted']
   readonly #byHandle = new Map<number, Coordinating>()
   readonly #deadlines = new Deadlines<AnyCoordinator>()
-  readonly #loads = new Limited(LOADED_AT_ONCE)
+  readonly #loads = pLimit(LOADED_AT_ONCE)
   /** The coordinators with outcomes of appends to pass to their machines. */
   #appended: AnyCoordinator[] = []
   /** The topics and the typed state that the current batch of metadata has changed. */
@@ -259,7 +259,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     // A truncation to the last leader's end may be pending, and some records may not be on disk yet.
     await partition.whenStable()
     await partition.durable(partition.endOffset)
-    await this.#loads.run(() => this.#read(kind, coordinator, partition))
+    await this.#loads(() => this.#read(kind, coordinator, partition))
   }
 
   async #read(kind: CoordinatorKind, coordinator: AnyCoordinator, partition: PartitionLog): Promise<void> {

@@ -3,7 +3,7 @@
 //
 // Owner: the shard. A call to another shard spends a credit until its result arrives: see `ShardChannels`.
 
-import { Limited } from '../../../base/lib/limited.ts'
+import pLimit, { type LimitFunction } from 'p-limit'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
@@ -40,11 +40,11 @@ export class OwnerCalls {
   readonly #methods: Method[] = []
   readonly #own: { [Name in OwnerMethod]: OwnerCall<OwnerArgument<Name>, OwnerResult<Name>> }
   /** A deletion waits for the fetches of followers, which need credits too. So deletions get at most half of them. */
-  readonly #deletions: Limited
+  readonly #deletions: LimitFunction
 
   constructor(options: OwnerCallsOptions, owner: Owner) {
     this.#options = options
-    this.#deletions = new Limited(options.channels.creditsMax / 2)
+    this.#deletions = pLimit(Math.ceil(options.channels.creditsMax / 2))
     this.#own = {
       offsetFor: this.define(OFFSET_FOR.argument, OFFSET_FOR.result, owner.offsetFor),
       epochEnd: this.define(
@@ -71,7 +71,7 @@ export class OwnerCalls {
     const { clock } = this.#options
     // The wait for a turn counts towards the timeout.
     const deadlineMs = clock.nowMs() + (argument as OwnerArgument<'deleteBefore'>).timeoutMs
-    return this.#deletions.run(() =>
+    return this.#deletions(() =>
       this.#own[method](route, { ...argument, timeoutMs: Math.max(0, deadlineMs - clock.nowMs()) }),
     )
   }

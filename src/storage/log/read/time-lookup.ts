@@ -2,9 +2,9 @@
 //
 // Owner: the shard of the partition. A background thread decompresses batches. If one cannot be decompressed, the
 // result is its first offset and its largest timestamp.
+import pLimit from 'p-limit'
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
-import { Limited } from '../../../base/lib/limited.ts'
 import type { ArenaView } from '../../../base/memory/arena.ts'
 import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
 import { batchBaseOffset, batchMaxTimestamp } from '../../../base/wire/record-batch.ts'
@@ -29,7 +29,7 @@ export class TimeLookup {
   readonly #indexes: LoadedIndexes
   readonly #search: SearchInBackground
   /** Lookups are limited, because each may hold a file. */
-  readonly #lookups = new Limited(LOOKUPS_AT_ONCE)
+  readonly #lookups = pLimit(LOOKUPS_AT_ONCE)
 
   constructor(
     disk: Disk,
@@ -52,12 +52,12 @@ export class TimeLookup {
    * be beyond the high watermark.
    */
   find(log: PartitionLog, timestamp: number): Promise<TimedOffset | null> {
-    return this.#lookups.run(() => this.#undisturbed(log, () => this.#find(log, timestamp)))
+    return this.#lookups(() => this.#undisturbed(log, () => this.#find(log, timestamp)))
   }
 
   /** The first record that has the largest timestamp of all before `end`; null if there is none. */
   findLargest(log: PartitionLog, end: number): Promise<TimedOffset | null> {
-    return this.#lookups.run(() => this.#undisturbed(log, () => this.#findLargest(log, end)))
+    return this.#lookups(() => this.#undisturbed(log, () => this.#findLargest(log, end)))
   }
 
   /** Repeats the lookup if segments were replaced meanwhile, because it may have missed some. */

@@ -3,8 +3,8 @@
 //
 // Owner: the shard. No method rejects. A client can raise a suspicion, so one costs a small read unless that read is
 // bad too, and each segment is read in full by one inspection at a time.
+import pLimit from 'p-limit'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
-import { Limited } from '../../../base/lib/limited.ts'
 import { readAround } from '../../../base/lib/read-around.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
@@ -46,8 +46,8 @@ export interface InspectorOptions {
 
 export class Inspector {
   readonly #options: InspectorOptions
-  readonly #reads = new Limited(READS_AT_ONCE)
-  readonly #fullReads = new Limited(INSPECTIONS_AT_ONCE)
+  readonly #reads = pLimit(READS_AT_ONCE)
+  readonly #fullReads = pLimit(INSPECTIONS_AT_ONCE)
   /** Each resolves to false if the segment could not be inspected. */
   readonly #inspections = new Map<Segment, Promise<boolean>>()
   readonly #intactAtMs = new WeakMap<Segment, number>()
@@ -75,7 +75,7 @@ export class Inspector {
     const segment = log.segmentOf(offset)
     const looksIntact =
       !this.#inspections.has(segment) &&
-      (await this.#reads.run(() => this.#looksIntact(log, segment, offset)).catch(() => false))
+      (await this.#reads(() => this.#looksIntact(log, segment, offset)).catch(() => false))
     if (looksIntact) return offset
     const intactMs = this.#options.nowMs() - (this.#intactAtMs.get(segment) ?? Number.NEGATIVE_INFINITY)
     return intactMs >= INTACT_MS && (await this.inspect(log, segment)) ? log.readableFrom(offset) : null
@@ -90,8 +90,7 @@ export class Inspector {
   inspect(log: PartitionLog, segment: Segment): Promise<boolean> {
     let inspection = this.#inspections.get(segment)
     if (inspection !== undefined) return inspection
-    inspection = this.#fullReads
-      .run(() => this.#inspect(log, segment))
+    inspection = this.#fullReads(() => this.#inspect(log, segment))
       .catch((error: Error) => {
         if (!this.#isOver(segment)) this.#options.log.error({ err: error }, `${segment.path} could not be checked`)
         return false

@@ -7,7 +7,7 @@
 // in the copy, and gets the parent's marker later, between the child's own records. The child cannot wait for that
 // transaction, whose producer may be waiting for the child.
 
-import type { Limited } from '../../../../base/lib/limited.ts'
+import type { LimitFunction } from 'p-limit'
 import { viewOf } from '../../../../base/lib/view-of.ts'
 import { ErrorCode, errorName } from '../../../../base/model/error-codes.ts'
 import { CHILD_RECORDS } from '../../../../base/model/offset-marks.ts'
@@ -48,7 +48,7 @@ const NO_ROOM_MS = 2
 export interface ChildCopyHost extends CopyHost {
   readonly toParents: Brokers
   /** It limits the responses that the children of the shard have in memory. */
-  readonly turns: Limited
+  readonly turns: LimitFunction
   readonly onFailure: (error: Error, log: PartitionLog) => void
 }
 
@@ -83,13 +83,11 @@ export class ChildCopy {
     const { core, turns, onFailure } = this.#host
     const log = this.#log
     while (this.#mayAppend && hasWork(log)) {
-      const waitMs = await turns
-        .run(() => this.#copyMore())
-        .catch((error) => {
-          this.#position = null
-          if (this.#mayAppend) onFailure(error, log)
-          return RETRY_MS
-        })
+      const waitMs = await turns(() => this.#copyMore()).catch((error) => {
+        this.#position = null
+        if (this.#mayAppend) onFailure(error, log)
+        return RETRY_MS
+      })
       // This keeps the copy from running ahead of the followers, which would leave the ISR.
       if (this.#mayAppend && log.highWatermark < log.endOffset)
         await new Promise<void>((done) => onCommitted(log, done))

@@ -3,7 +3,7 @@
 // Owner: the shard. Everything that matters is in the metadata and in the logs, so each visit finds anew what this
 // shard has to do.
 
-import { Limited } from '../../../../base/lib/limited.ts'
+import pLimit from 'p-limit'
 import { Pieces } from '../../../../base/memory/pieces.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../../base/model/uuid.ts'
@@ -57,8 +57,8 @@ export class KeyMoves {
     this.#core = core
     this.#logs = logs
     this.#reportMoves = reportMoves
-    this.#copyHost = { core, logs, toParents, onFailure, pieces: new Pieces(arena), turns: new Limited(COPIES_AT_ONCE) }
-    this.#progressOptions = { ...options, image, clock, onFailure, turns: new Limited(READS_AT_ONCE) }
+    this.#copyHost = { core, logs, toParents, onFailure, pieces: new Pieces(arena), turns: pLimit(COPIES_AT_ONCE) }
+    this.#progressOptions = { ...options, image, clock, onFailure, turns: pLimit(READS_AT_ONCE) }
   }
 
   visit(topicId: Uuid, growth: Growth, nowMs: number): void {

@@ -2,8 +2,8 @@
 //
 // Owner: the shard, while it leads the parent in one leader epoch.
 
+import type { LimitFunction } from 'p-limit'
 import type { Crc32c } from '../../../../base/lib/crc32c.ts'
-import type { Limited } from '../../../../base/lib/limited.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { Background } from '../../../../server/shard/background.ts'
 import type { BatchCursorOptions } from '../../../../server/shard/share/batch-cursor.ts'
@@ -23,7 +23,7 @@ export interface ParentSourceOptions extends BatchCursorOptions {
   readonly background: Pick<Background, 'keepKeys'>
   readonly crc32c: Crc32c
   /** It limits the reads of all parents of the shard, whose producers need the background thread too. */
-  readonly turns: Limited
+  readonly turns: LimitFunction
   readonly onFailure: (error: Error, log: PartitionLog) => void
 }
 
@@ -53,7 +53,7 @@ export class ParentSource {
   /** Never rejects. */
   async read(request: ChildRead): Promise<ChildRecords> {
     try {
-      return await this.#options.turns.run(() => this.#read(request))
+      return await this.#options.turns(() => this.#read(request))
     } catch (error) {
       this.#options.onFailure(error as Error, this.#log)
       return failure(ErrorCode.UnknownServerError)

@@ -10,8 +10,9 @@
 // - Every change reads the manifest afresh, checks that this leader may write it, and replaces it conditionally. So a
 //   leader can change nothing once a leader of a later epoch has written.
 // - The changes of one partition are made one at a time, so that they do not fail each other's conditions.
+
 import { isDeepStrictEqual } from 'node:util'
-import { Limited } from '../../../../base/lib/limited.ts'
+import pLimit from 'p-limit'
 import {
   divergenceOf,
   emptyManifest,
@@ -50,7 +51,7 @@ export class TierWriter {
   readonly folder: PartitionFolder
   readonly sweeper: Sweeper
   /** Every write of this partition's manifest goes through this queue, including that of a topic's deletion. */
-  readonly changeQueue = new Limited(1)
+  readonly changeQueue = pLimit(1)
   /** The leader epoch in which this instance has last written the manifest. */
   #lastWrittenEpoch = -1
 
@@ -188,7 +189,7 @@ export class TierWriter {
     const newRuns: Run[] = []
     for (const upload of uploads) newRuns.push(await uploadRun(upload, folder.newName(upload.baseOffset, leaderEpoch)))
 
-    return this.changeQueue.run(async () => {
+    return this.changeQueue(async () => {
       const previous = await read()
       return (await folder.writeManifest(previous, replacing(previous.manifest, [oldRun], newRuns))).manifest
     })
@@ -202,7 +203,7 @@ export class TierWriter {
     const { folder, sweeper } = this
     const { leaderEpoch, topic } = leader
 
-    return this.changeQueue.run(async () => {
+    return this.changeQueue(async () => {
       const previous = await folder.readManifestForWrite()
       const oldManifest = previous?.manifest ?? emptyManifest(leader.topicId, topic)
       this.requireMayWrite(oldManifest, leader)
