@@ -41,8 +41,11 @@ const LOADED_APART = [
 /** What the package exports, by its name in dist/esm/ and dist/cjs/. */
 const EXPORTED = { index: 'index', client: 'apps/node-api/index', pino: 'apps/engine/pino' }
 
-/** The bundler also asks about the paths that it has resolved, and on Windows those begin with a drive or a server. */
-const PACKAGE = /^(?![a-z]:)[^./\\]/i
+/**
+ * The bundler also asks about the paths that it has resolved, and on Windows those begin with a drive or a server.
+ * p-limit and its queue go into the bundle, because they are only ES modules, which Jest cannot require.
+ */
+const PACKAGE = /^(?![a-z]:|p-limit$|yocto-queue$)[^./\\]/i
 
 const loadedApart: Plugin = {
   name: 'loaded apart',
@@ -131,8 +134,7 @@ const imported = defineConfig({
 const required = defineConfig({
   input: exported,
   platform: 'node',
-  // Jest cannot require an ES module, and these have no other form.
-  external: (id) => PACKAGE.test(id) && !['p-limit', 'yocto-queue'].includes(id),
+  external: PACKAGE,
   plugins: [declarations('.cts')],
   output: {
     dir: 'dist/cjs',
