@@ -21,8 +21,9 @@ export function threadFlags(): { readonly execArgv?: string[]; readonly env?: Re
   const isHarmful = (flag: string) =>
     flag.startsWith('--input-type') || (isGuest && /^(--require|--import|-r$)/.test(flag))
   if (options === given && !execArgv.some(isHarmful)) return {}
-  // Node refuses most flags in an explicit list, and they apply to the whole process anyway.
-  return { execArgv: [], env: { ...env, NODE_OPTIONS: options } }
+  // Node refuses most flags in an explicit list, and they apply to the whole process anyway. That of the proxy
+  // applies to one thread.
+  return { execArgv: execArgv.filter((flag) => flag === '--use-env-proxy'), env: { ...env, NODE_OPTIONS: options } }
 }
 
 function withoutPreloads(options: string): string {

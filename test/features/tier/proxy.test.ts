@@ -10,6 +10,7 @@ import { afterAll, expect, test } from 'vitest'
 import { TestAuthority } from '../../kit/certificates.ts'
 
 const STORE = new URL('../../../src/features/tier/service/stores/s3-store.ts', import.meta.url)
+const FLAGS = new URL('../../../src/base/lib/thread-flags.ts', import.meta.url)
 const ROLE = `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>dummy-role</AccessKeyId>
   <SecretAccessKey>dummy</SecretAccessKey></Credentials></AssumeRoleResult></AssumeRoleResponse>`
 
@@ -55,7 +56,9 @@ async function proxiedFor(endpoint: string, flags: string[], environment: object
     process.stdout.write((await store.get('a b')).bytes)
     store.close()
   })`
-  const program = `new worker_threads.Worker(${JSON.stringify(thread)}, { eval: true })`
+  // With --input-type, a thread does not simply inherit the flags.
+  const program = `import { threadFlags } from ${JSON.stringify(FLAGS)}
+    new worker_threads.Worker(${JSON.stringify(thread)}, { eval: true, ...threadFlags() })`
   const env = {
     HTTP_PROXY: `http://${proxy}`,
     HTTPS_PROXY: `http://${proxy}`,
@@ -64,7 +67,9 @@ async function proxiedFor(endpoint: string, flags: string[], environment: object
     ...environment,
   }
   proxied.length = 0
-  const { stdout } = await promisify(execFile)(process.execPath, [...flags, '-e', program], { env })
+  const { stdout } = await promisify(execFile)(process.execPath, [...flags, '--input-type=module', '-e', program], {
+    env,
+  })
   expect(stdout).toBe(`${new URL(endpoint).host}/history/a%20b`)
   return proxied
 }
