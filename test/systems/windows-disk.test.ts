@@ -11,16 +11,22 @@ await become('win32')
 let changesLeft = Number.POSITIVE_INFINITY
 /** A virus scanner makes this many changes fail. */
 let blockedCount = 0
-const calls = fs as unknown as Record<string, (...given: unknown[]) => void>
-for (const name of ['mkdir', 'rename', 'rm', 'rmdir', 'write']) {
-  const original = calls[name]!
-  const changing = (...given: unknown[]) => {
-    const code = changesLeft-- <= 0 ? 'ECANCELED' : blockedCount-- > 0 ? 'EBUSY' : null
-    if (code === null) original(...given)
-    else (given.at(-1) as (error: unknown) => void)({ code })
+const nextFailure = () => (changesLeft-- <= 0 ? 'ECANCELED' : blockedCount-- > 0 ? 'EBUSY' : null)
+const promised = fs.promises as unknown as Record<string, (...given: unknown[]) => Promise<unknown>>
+for (const name of ['mkdir', 'rename', 'rm', 'rmdir']) {
+  const original = promised[name]!
+  promised[name] = (...given) => {
+    const code = nextFailure()
+    return code === null ? original(...given) : Promise.reject({ code })
   }
-  calls[name] = Object.defineProperties(changing, Object.getOwnPropertyDescriptors(original))
 }
+const write = fs.write as (...given: unknown[]) => void
+const failingWrite = (...given: unknown[]) => {
+  const code = nextFailure()
+  if (code === null) write(...given)
+  else (given.at(-1) as (error: unknown) => void)({ code })
+}
+Object.assign(fs, { write: Object.defineProperties(failingWrite, Object.getOwnPropertyDescriptors(write)) })
 syncBuiltinESMExports()
 const { realDisk: disk } = await import('../../src/base/lib/real-env.ts')
 const { lockDirectory } = await import('../../src/base/lib/directory-lock.ts')
