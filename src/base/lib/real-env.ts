@@ -8,6 +8,7 @@ import { type FileCalls, nodeFiles } from './file-calls.ts'
 import { spaceOf } from './file-system-space.ts'
 import { isWindows } from './platform.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
+import { isScratch } from './scratch-paths.ts'
 import { setTimeout } from './timers.ts'
 import { finishChanges, onWindows } from './windows-disk.ts'
 
@@ -61,7 +62,8 @@ const diskWith = (callsFor: CallsFor): Disk => ({
   async open(path, mode, isPrivate = false) {
     const calls = callsFor(path)
     let failure: unknown
-    for (const flags of FLAGS[mode]) {
+    // A direct write waits for the disk.
+    for (const flags of FLAGS[mode === 'direct' && isScratch(path) ? 'write' : mode]) {
       try {
         return new RealFile(path, await calls.open(path, flags, isPrivate ? PRIVATE_FILE : SHARED_FILE), calls)
       } catch (error) {
@@ -101,6 +103,7 @@ const diskWith = (callsFor: CallsFor): Disk => ({
     await attempt('remove', path, () => callsFor(path).remove(path))
   },
   async syncDirectory(path) {
+    if (isScratch(path)) return
     const calls = callsFor(path)
     const directory = await attempt('open', path, () => calls.open(path, 'r'))
     try {

@@ -6,6 +6,7 @@
 import { DiskError, type DiskFile } from './env.ts'
 import { errnoName } from './errno.ts'
 import { type FileCalls, nodeFiles } from './file-calls.ts'
+import { isScratch } from './scratch-paths.ts'
 
 /** This is the unit of st_blocks on every file system. */
 const STAT_BLOCK_BYTES = 512
@@ -59,7 +60,9 @@ export class RealFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.#call('fdatasync', () => this.#calls.fdatasync(this.descriptor))
+    return this.#call('fdatasync', () =>
+      isScratch(this.path) ? Promise.resolve() : this.#calls.fdatasync(this.descriptor),
+    )
   }
 
   truncate(size: number): Promise<void> {

@@ -1,4 +1,5 @@
 // A directory for the data of a test's broker or cluster, which is removed with it or when the process exits.
+// Nothing in it is flushed: see base/lib/scratch-paths.ts.
 //
 // A killed process leaves its directories behind, and the next start removes them. So they are named after the process,
 // and after its PID namespace, within which alone its id is unique.
@@ -10,8 +11,9 @@ import { diskReserveBytes } from '../../../base/config/limits.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import { requireMemoryFiles } from '../../../base/lib/memory-files.ts'
 import { isLinux, isWindows } from '../../../base/lib/platform.ts'
+import { SCRATCH_PREFIX } from '../../../base/lib/scratch-paths.ts'
 
-/** Files in this tmpfs have file descriptors that sendfile accepts, and an fsync of them costs nothing. */
+/** Files in this tmpfs have file descriptors that sendfile accepts. */
 const MEMORY_DIRECTORY = '/dev/shm'
 const REMOVALS_MAX = 100
 
@@ -31,7 +33,7 @@ export class ScratchDirectory {
   /** A system without /dev/shm has only its temporary directory. */
   static async make(inMemory: boolean): Promise<ScratchDirectory> {
     const parent = inMemory && isLinux && existsSync(MEMORY_DIRECTORY) ? MEMORY_DIRECTORY : tmpdir()
-    const prefix = `millrace-${pidNamespace()}-`
+    const prefix = `${SCRATCH_PREFIX}${pidNamespace()}-`
     for (const name of readdirSync(parent)) {
       const [, owner] = new RegExp(`^${prefix}(\\d+)-`).exec(name) ?? []
       // Another user's directory cannot be removed, and stays.

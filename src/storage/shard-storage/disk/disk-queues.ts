@@ -3,9 +3,13 @@
 //
 // Owner: the shard. `poll` runs once a tick.
 import { LIMITS } from '../../../base/config/limits.ts'
+import { isScratch } from '../../../base/lib/scratch-paths.ts'
 import type { ArenaView } from '../../../base/memory/arena.ts'
 import {
   type ArenaBytes,
+  DISK_ALIGNED,
+  DISK_BACKGROUND,
+  DISK_INLINE,
   type DiskQueue,
   type DiskRing,
   type Native,
@@ -15,6 +19,9 @@ import {
 } from '../../../base/native/contract.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { DiskWriter } from './disk-writer.ts'
+
+/** Every other flag asks for the disk, or belongs to an fsync. */
+const CACHED_FLAGS = DISK_ALIGNED | DISK_BACKGROUND | DISK_INLINE
 
 export interface DiskQueuesOptions {
   shardIndex: number
@@ -71,14 +78,14 @@ export class DiskQueues {
 
   /** Opens the journal's queue, which uses `progress[0]`. The journal closes it, and the ring too. */
   openJournalQueue(writeBytesMax: number): DiskQueue {
-    const { native, doorbell } = this.#options
-    return native.createDiskQueue(this.#arenaBytes, this.progress[0]!, doorbell, writeBytesMax)
+    return this.#newQueue(this.progress[0]!, writeBytesMax)
   }
 
   /** Returns null if io_uring is unavailable. The journal's thread then does every write. */
   openRing(): DiskRing | null {
-    const { shardIndex, isRingWanted, native, doorbell, log } = this.#options
-    if (!isRingWanted) return null
+    const { shardIndex, isRingWanted, native, doorbell, directory, log } = this.#options
+    // The ring fsyncs every write.
+    if (!isRingWanted || isScratch(directory)) return null
     try {
       const ring = native.createDiskRing(this.#arenaBytes, doorbell)
       if (shardIndex === 0) log.info('io_uring fsyncs small appends')
@@ -96,11 +103,26 @@ export class DiskQueues {
   }
 
   #newWriter(alignedBytesMax: number): DiskWriter {
-    const { native, doorbell, directory } = this.#options
     const progress = progressWords()
     this.progress.push(progress)
+    const queue = this.#newQueue(progress, alignedBytesMax)
+    return new DiskWriter(queue, progress, this.#options.directory, () => (this.#mayHaveTasks = true))
+  }
+
+  #newQueue(progress: Int32Array, alignedBytesMax: number): DiskQueue {
+    const { native, doorbell, directory } = this.#options
     const queue = native.createDiskQueue(this.#arenaBytes, progress, doorbell, alignedBytesMax)
-    return new DiskWriter(queue, progress, directory, () => (this.#mayHaveTasks = true))
+    return isScratch(directory) ? withoutFlushes(queue) : queue
+  }
+}
+
+/** A ticket of this queue is done once the page cache has its bytes. */
+function withoutFlushes(queue: DiskQueue): DiskQueue {
+  return {
+    submit: (descriptor, position, slices, sliceCount, flags) =>
+      queue.submit(descriptor, position, slices, sliceCount, flags & CACHED_FLAGS),
+    uncork: () => queue.uncork(),
+    close: () => queue.close(),
   }
 }
 
