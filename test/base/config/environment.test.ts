@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -68,7 +68,8 @@ test('a wrong value is rejected with the name of its variable', () => {
 
 test('data that an earlier start has in the default directory stays in use', () => {
   const before = process.cwd()
-  const folder = mkdtempSync(join(tmpdir(), 'millrace-environment-'))
+  // The working directory has no links in its path, and on a Mac the temporary directory has one.
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'millrace-environment-')))
   try {
     process.chdir(folder)
     const environment = { KAFKA_LOG_DIRS: join(folder, 'named') }
