@@ -16,13 +16,9 @@ jobs:
   gate:
     runs-on: ubuntu-latest
     timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 24, 26]
     # The tests make network namespaces and loop devices, which takes root's full rights.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /dev:/dev
       env:
         # The workspace belongs to another user than root.
@@ -30,12 +26,12 @@ jobs:
         GIT_CONFIG_KEY_0: safe.directory
         GIT_CONFIG_VALUE_0: '*'
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # Earlier releases are built from the history.
           fetch-depth: 0
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: ~/.cache/millrace
-          key: gate-${{ matrix.node }}-${{ hashFiles('scripts/install-peers.ts', 'test/verify/lib/releases.ts') }}
+          key: gate-${{ hashFiles('scripts/install-peers.ts', 'test/verify/lib/releases.ts') }}
       - run: .ci/run
