@@ -1,5 +1,5 @@
 # The add-on with sanitizers, for `npm run build:sanitized`, which also gives editors their compile_commands.json. What
-# npm installs is built from binding.gyp. This build compiles each source by itself, so none can rely on its neighbours.
+# npm installs is built from native/binding.gyp. This build compiles each source by itself, so none can rely on its neighbours.
 cmake_minimum_required(VERSION 4.4)
 project(millrace CXX)
 

@@ -42,10 +42,11 @@ const LOADED_APART = [
 const EXPORTED = { index: 'index', client: 'apps/node-api/index', pino: 'apps/engine/pino' }
 
 /**
- * The bundler also asks about the paths that it has resolved, and on Windows those begin with a drive or a server.
- * p-limit and its queue go into the bundle, because they are only ES modules, which Jest cannot require.
+ * The bundler also asks about the paths that it has resolved, and on Windows those begin with a drive or a server. Its
+ * own helpers for newer syntax go into the bundle. So do p-limit and its queue, which are only ES modules, because Jest
+ * cannot require those.
  */
-const PACKAGE = /^(?![a-z]:|p-limit$|yocto-queue$)[^./\\]/i
+const PACKAGE = /^(?![a-z]:|@oxc-project\/runtime\/|p-limit$|yocto-queue$)[^./\\\0]/i
 
 const loadedApart: Plugin = {
   name: 'loaded apart',
@@ -73,6 +74,20 @@ function escaped(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }
 
+/**
+ * Node parses and links all modules of an entry before it runs the first, which refuses a Node that is too old. So what
+ * an entry loads has no newer syntax than this, and takes the functions of Node's modules only when it runs.
+ */
+const OLD_SYNTAX = { target: 'es2022' }
+const lateBuiltins: Plugin = {
+  name: 'late builtins',
+  renderChunk: (code) =>
+    code.replaceAll(/^import \{ (.*) \} from "node:(.*)";$/gm, (_, names: string, module: string) => {
+      const all = `node$${module.replace('/', '$')}`
+      return `import * as ${all} from "node:${module}";\nconst { ${names.replaceAll(' as ', ': ')} } = ${all};`
+    }),
+}
+
 /** npm does this when it installs the package, but nothing does in a clone. */
 const executable: Plugin = {
   name: 'executable',
@@ -91,6 +106,8 @@ const programs = PROGRAMS.map((program) =>
     external: ['piscina', 'jose', 'yaml'],
     // A test's node starts sooner with its shard in the same file.
     plugins: program === 'apps/testing/node-worker' ? [ascii] : [loadedApart, ascii, executable],
+    // The command's entry refuses an old Node before it loads the rest.
+    ...(program === 'apps/cli/millrace' && { transform: OLD_SYNTAX }),
     output: { file: `dist/${builtNameOf(program)}.js`, codeSplitting: false, comments: false },
   }),
 )
@@ -115,19 +132,18 @@ function declarations(extension: '.ts' | '.cts'): Plugin {
   }
 }
 
-const exported = Object.fromEntries(Object.entries(EXPORTED).map(([name, path]) => [name, `src/${path}.ts`]))
+const exported = {
+  ...Object.fromEntries(Object.entries(EXPORTED).map(([name, path]) => [name, `src/${path}.ts`])),
+  // As an entry of its own it shares its file with nothing, and so runs before all else.
+  'require-node': 'src/base/lib/require-node.ts',
+}
 
 const imported = defineConfig({
-  // The install asks for the add-on's path.
-  input: {
-    ...exported,
-    ...Object.fromEntries(
-      [...LOADED_APART, 'base/native/addon-path'].map((path) => [basename(path), `src/${path}.ts`]),
-    ),
-  },
+  input: { ...exported, ...Object.fromEntries(LOADED_APART.map((path) => [basename(path), `src/${path}.ts`])) },
   platform: 'node',
   external: PACKAGE,
-  plugins: [declarations('.ts'), ascii],
+  transform: OLD_SYNTAX,
+  plugins: [declarations('.ts'), lateBuiltins, ascii],
   output: { dir: 'dist/esm', chunkFileNames: '[name].js', comments: false },
 })
 
@@ -135,6 +151,7 @@ const required = defineConfig({
   input: exported,
   platform: 'node',
   external: PACKAGE,
+  transform: OLD_SYNTAX,
   plugins: [declarations('.cts')],
   output: {
     dir: 'dist/cjs',

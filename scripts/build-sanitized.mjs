@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { createRequire } from 'node:module'
 import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { nodeHeaderPrefix } from './node-headers.mjs'
+import { nodeHeaderPrefix } from '../src/apps/cli/addon/tools.ts'
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), '..')
 const out = join(root, 'build-sanitized')

@@ -1,16 +1,12 @@
 // Builds the add-on for the common platforms into prebuilds/, which `npm pack` includes in the package.
 //
-//   npm run build:prebuilt -- [linux-x64-glibc …]     needs make, Python 3 with pip, and some minutes the first time
+//   npm run build:prebuilt -- [linux-x64-glibc …]     needs Linux, make, Python 3 with pip, and some minutes
 //
 // Zig cross-compiles against the C library of each platform, in a chosen version. With Node-API one binary serves every
 // version of Node.js.
-import { spawnSync } from 'node:child_process'
-import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { compileAddon } from '../src/apps/cli/addon/compile.ts'
 import { cached, install } from '../test/kit/cache.ts'
-import { nodeGypProgram } from './node-gyp.mjs'
-import { nodeHeaderPrefix } from './node-headers.mjs'
 
 const ZIG_VERSION = '0.17.1'
 /** Node 26 runs on no older glibc. */
@@ -21,43 +17,26 @@ const TARGETS = {
   'linux-arm64-musl': 'aarch64-linux-musl',
 }
 
-const root = resolve(dirname(fileURLToPath(import.meta.url)), '..')
-const nodeGyp = nodeGypProgram(root)
+if (process.platform !== 'linux') {
+  console.error('millrace: only Linux builds the add-ons. `npm pack` writes a package without them.')
+  process.exit(1)
+}
+
+const root = resolve(import.meta.dirname, '..')
 const chosen = process.argv.slice(2)
 for (const name of chosen.length > 0 ? chosen : Object.keys(TARGETS)) build(name)
 
 function build(name) {
-  // The work is done outside build/, which every build of the local add-on empties.
-  const work = join(root, 'prebuilds', 'work')
-  rmSync(work, { recursive: true, force: true })
-  cpSync(join(root, 'native'), join(work, 'native'), { recursive: true })
-  copyFileSync(join(root, 'binding.gyp'), join(work, 'binding.gyp'))
   const compiler = `${zig()} c++ -target ${TARGETS[name]}`
-  const architecture = name.split('-')[1]
-  const command = [
-    nodeGyp,
-    'rebuild',
-    `--nodedir=${nodeHeaderPrefix()}`,
-    `--arch=${architecture}`,
-    '--jobs=max',
-    '--loglevel=error',
-  ]
-  const { status } = spawnSync(process.execPath, command, {
-    cwd: work,
-    stdio: 'inherit',
-    env: {
-      ...process.env,
+  compileAddon(root, join(root, 'prebuilds', name, 'millrace.node'), {
+    flags: [`--arch=${name.split('-')[1]}`, '--', '-Dzig=1'],
+    environment: {
       CC: compiler,
       CXX: compiler,
       LINK: `${compiler} -s`,
       ZIG_GLOBAL_CACHE_DIR: join(dirname(zig()), 'cache'),
     },
   })
-  if (status !== 0) process.exit(1)
-  const folder = join(root, 'prebuilds', name)
-  mkdirSync(folder, { recursive: true })
-  copyFileSync(join(work, 'build', 'Release', 'millrace.node'), join(folder, 'millrace.node'))
-  rmSync(work, { recursive: true })
   console.log(`prebuilds/${name}/millrace.node`)
 }
 

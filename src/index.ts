@@ -8,6 +8,8 @@
 // Since version 6, TypeScript loads Node's types only where something asks for them.
 /// <reference types="node" preserve="true" />
 
+import './base/lib/require-node.ts'
+
 export { Engine, type EngineEvents, type LostRecords } from './apps/engine/engine.ts'
 export type { ForwardOptions } from './apps/engine/forward.ts'
 export type { EngineOptions, TopicOptions } from './apps/engine/options.ts'

@@ -1,10 +1,21 @@
-# npm run release && docker build -t millrace -f examples/container/Dockerfile .
+# docker build -t millrace -f examples/container/Dockerfile .
 #
 # KAFKA_… variables are settings, as with Apache Kafka's image: KAFKA_LOG_RETENTION_MS is log.retention.ms.
+
+# This stage has the compiler, so the host needs neither Linux nor Node. It takes nothing that the host has built.
+FROM node:26 AS build
+WORKDIR /millrace
+COPY package.json package-lock.json tsconfig.json tsconfig.build.json rolldown.config.ts LICENSE ./
+COPY native native/
+COPY scripts scripts/
+COPY src src/
+RUN npm ci && npm pack
+
 FROM node:26-slim
-COPY millrace-[0-9]*.tgz examples/container/start.sh /opt/millrace/
-RUN npm install --global /opt/millrace/millrace-[0-9]*.tgz \
-  && rm -r /opt/millrace/millrace-[0-9]*.tgz ~/.npm \
+COPY --from=build /millrace/millrace-*.tgz /opt/millrace/
+COPY examples/container/start.sh /opt/millrace/
+RUN npm install --global /opt/millrace/millrace-*.tgz \
+  && rm -r /opt/millrace/millrace-*.tgz ~/.npm \
   && install --directory --owner=node --group=node /var/lib/millrace
 ENV KAFKA_LOG_DIRS=/var/lib/millrace \
     KAFKA_LISTENERS=PLAINTEXT://:9092 \

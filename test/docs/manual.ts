@@ -39,6 +39,7 @@ const OF_FOUR_NODES = ['Add a node', 'Balancing and self-healing', 'Drain a node
 const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => boolean])[] = [
   ['test/docs/programs.test.ts', ({ language }) => language === 'ts'],
   ['test/verify/client-package.ts', ({ heading }) => heading === 'The client alone'],
+  ['test/verify/install.ts', ({ heading }) => ['From a git URL', 'Build the add-on'].includes(heading)],
   ['test/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
   ['test/docs/sessions.test.ts', ({ heading }) => heading === 'Restore a deleted topic'],
   ['test/docs/sessions.test.ts', ({ page, heading }) => /mirroring/.test(page) && heading === 'Try it on one machine'],

@@ -84,6 +84,10 @@ test('there the install builds nothing, and the command starts a broker on disk'
     stdout: '',
     stderr: '',
   })
+  expect(await run(millraceCommand(['build-addon']), on('darwin'))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('on darwin there is no add-on to build'),
+  })
   const broker = await startBroker({ directory: `${directory}/broker`, shards: null, environment: on('darwin').env })
   expect(broker.log).toContain(noticeOn('darwin'))
   await broker.stop()

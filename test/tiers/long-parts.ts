@@ -39,7 +39,7 @@ const TIER = [...folderOf('tier'), 'src/services/transfer']
 const COMPRESSION = ['src/base/compression']
 const CLIENT = ['src/client', 'src/apps/node-api']
 const COMMAND = ['src/apps/cli']
-const PACKAGE = ['package.json', 'rolldown.config.ts', 'binding.gyp']
+const PACKAGE = ['package.json', 'rolldown.config.ts', 'native/binding.gyp']
 
 /** The gate plays a twentieth as many seeds, and always the same ones. */
 const HISTORIES_TIMES = '20'
@@ -179,7 +179,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('node-api', CLIENT, ['src/base/native']),
   script('browser-streams', ['examples/browser-streams'], CLIENT),
   script('test-runners', ['src/apps/testing']),
-  script('install', PACKAGE),
+  script('install', PACKAGE, ['src/apps/cli/addon']),
   script('workflows', ['.github', '.ci']),
   script('wine', PACKAGE, [
     'scripts',

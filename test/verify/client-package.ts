@@ -5,21 +5,19 @@
 //
 // Without `--small` it also packs and installs the whole package, and compares the sizes.
 import { createPrivateKey } from 'node:crypto'
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { npmPackages } from '../../scripts/clients/lib/node-programs.ts'
 import { Broker, Engine } from '../apps/node-api/package.ts'
 import { Page, parseBlocks } from '../docs/manual.ts'
 import { PASSWORDS, TestAuthority } from '../kit/certificates.ts'
 import { runToEnd } from '../kit/run.ts'
+import { addCommand, installScriptsIn, newProject } from './lib/package-managers.ts'
 import { megabytes, type Report, ROOT, verify } from './lib/verify.ts'
 import { installTarball } from './node-api/tarball.ts'
 
 /** This is about a third of what the whole package takes. The full run compares the two. */
 const INSTALLED_BYTES_MAX = 20e6
 const INSTALL_SECONDS = 600
-const MANAGERS = { npm: '11.21.3', pnpm: '10.34.10', yarn: '1.22.22' }
-const INSTALL_SCRIPTS = ['preinstall', 'install', 'postinstall']
 const SCHEMAS = {
   AVRO: JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'item', type: 'string' }] }),
   JSON: JSON.stringify({ type: 'object', properties: { item: { type: 'string', pattern: '^a ' } } }),
@@ -29,20 +27,15 @@ const install = new Page('docs/install.md')
 
 await verify('client-package', {}, async ({ small }, report) => {
   const { directory, check, say } = report
-  const modules = join(npmPackages('package-managers-1', MANAGERS), 'node_modules')
-  const adders = {
-    npm: [process.execPath, join(modules, 'npm/bin/npm-cli.js'), 'install', '--no-audit', '--no-fund'],
-    pnpm: [process.execPath, join(modules, 'pnpm/bin/pnpm.cjs'), 'add'],
-  }
   // The page's projects lie beside the clone.
   mkdirSync(join(directory, 'millrace'))
   await runToEnd([process.execPath, join(ROOT, 'scripts/pack-client.mjs'), join(directory, 'millrace')])
 
   let clientBytes = 0
-  for (const [manager, adder] of Object.entries(adders)) {
+  for (const manager of ['npm', 'pnpm'] as const) {
     const add = async (cwd: string, [line]: readonly string[]) => {
       const packages = line!.replace(/^npm install | +#.*/g, '').split(' ')
-      await runToEnd([...adder, ...packages], { cwd, timeoutSeconds: INSTALL_SECONDS })
+      await runToEnd([...addCommand(manager), ...packages], { cwd, timeoutSeconds: INSTALL_SECONDS })
     }
     const alone = newProject(directory, manager)
     await add(alone, install.lines('The client alone'))
@@ -70,26 +63,13 @@ await verify('client-package', {}, async ({ small }, report) => {
   check(clientBytes * 3 <= wholeBytes, 'the client takes at most a third of that')
 })
 
-function newProject(directory: string, name: string): string {
-  const project = join(directory, name)
-  mkdirSync(project)
-  writeFileSync(join(project, 'package.json'), '{ "name": "project", "private": true }\n')
-  return project
-}
-
 async function installedBytesOf(project: string): Promise<number> {
   return Number.parseInt(await runToEnd(['du', '-sk', 'node_modules'], { cwd: project }), 10) * 1024
 }
 
 function checkPlain(manager: string, project: string, { check }: Report): void {
   const paths = readdirSync(join(project, 'node_modules'), { recursive: true, encoding: 'utf8' })
-  const hasScript = (path: string) => {
-    const { scripts = {} } = JSON.parse(readFileSync(join(project, 'node_modules', path), 'utf8'))
-    return INSTALL_SCRIPTS.some((name) => name in scripts)
-  }
-  const found = paths.filter(
-    (path) => /(\.node|\/binding\.gyp)$/.test(path) || (path.endsWith('/package.json') && hasScript(path)),
-  )
+  const found = [...paths.filter((path) => path.endsWith('.node')), ...installScriptsIn(project)]
   check(found.length === 0, `${manager}: no package has an add-on or an install script ${found.join(' ')}`.trim())
 }
 

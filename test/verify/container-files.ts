@@ -1,12 +1,22 @@
 // Do the Dockerfile and the compose file of examples/container work? Their steps run without a container engine: each
 // node is process 1 of its own namespaces, with the user, variables, limits and host names that it would have.
+// The nodes run the package that the build stage has made of the files that it copies.
 //
-//   npm run verify -- container-files     needs root
-import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
-import { join } from 'node:path'
-import { npmPackages } from '../../scripts/clients/lib/node-programs.ts'
-import { millraceCommand } from '../kit/broker-process.ts'
+//   npm run verify -- container-files     needs root, a compiler and the npm registry
+import {
+  chmodSync,
+  chownSync,
+  cpSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { parse } from 'yaml'
 import { NodeProcess } from '../kit/node-process.ts'
 import { type Environment, run, runToEnd } from '../kit/run.ts'
 import { retry } from '../kit/until.ts'
@@ -15,6 +25,7 @@ import { ROOT, requirePrograms, requireRoot, verify } from './lib/verify.ts'
 
 /** This is the user `node` of the official images. */
 const USER = 1000
+const BUILD_SECONDS = 1200
 const TIMEOUT_MS = 60_000
 const EXAMPLE = join(ROOT, 'examples/container')
 
@@ -25,18 +36,20 @@ interface Composition {
 
 requireRoot('it creates namespaces')
 requirePrograms('ip', 'unshare', 'setpriv')
-// The package is installed first, since the nodes' network does not reach a registry.
-const yaml = createRequire(join(npmPackages('yaml-2.9.1', { yaml: '2.9.1' }), 'package.json'))('yaml')
-const network = currentNetwork() ?? process.exit(await inNetwork(3, process.argv.slice(1)))
+const network = currentNetwork() ?? process.exit(await buildAndEnterNetwork())
 
 await verify('container-files', {}, async (_, { directory, check }) => {
   const compose = readFileSync(join(EXAMPLE, 'compose.yaml'), 'utf8')
-  const { services, 'x-node': shared }: Composition = yaml.parse(compose, { merge: true })
+  const { services, 'x-node': shared }: Composition = parse(compose, { merge: true })
   const image = parseDockerfile(readFileSync(join(EXAMPLE, 'Dockerfile'), 'utf8'))
   const names = Object.keys(services)
   const hosts = ['127.0.0.1 localhost', ...names.map((name, i) => `${network.hostOf(i + 1)} ${name}`)]
   writeFileSync(join(directory, 'hosts'), hosts.join('\n'))
-  writeFileSync(join(directory, 'millrace'), `#!/bin/sh\nexec ${millraceCommand([]).join(' ')} "$@"\n`, { mode: 0o755 })
+  writeFileSync(
+    join(directory, 'millrace'),
+    `#!/bin/sh\nexec ${process.execPath} ${process.env.IMAGE_PREFIX}/bin/millrace "$@"\n`,
+    { mode: 0o755 },
+  )
   chmodSync(directory, 0o755)
 
   /** Returns the command line that runs a command in the named container. */
@@ -80,6 +93,30 @@ await verify('container-files', {}, async (_, { directory, check }) => {
   await retry(() => runToEnd(millrace('status')), TIMEOUT_MS)
   check(true, 'it comes back, and the cluster is healthy')
 })
+
+/** The nodes' network does not reach a registry, so the image is built before. Resolves to the exit code. */
+async function buildAndEnterNetwork(): Promise<number> {
+  using image = mkdtempDisposableSync(join(tmpdir(), 'millrace-image-'))
+  chmodSync(image.path, 0o755)
+  const cwd = join(image.path, 'build')
+  const [, stage] = readFileSync(join(EXAMPLE, 'Dockerfile'), 'utf8').split(/^FROM .*/m)
+  for (const [, instruction, rest] of stage!.matchAll(/^(COPY|RUN) (.*)/gm)) {
+    if (instruction === 'RUN') await runToEnd(['sh', '-c', rest!], { cwd, timeoutSeconds: BUILD_SECONDS })
+    else copy(rest!.split(' '), cwd)
+  }
+  await runToEnd(['sh', '-c', 'npm install --global --prefix .. ./millrace-*.tgz'], { cwd })
+  rmSync(cwd, { recursive: true })
+  process.env.IMAGE_PREFIX = image.path
+  return await inNetwork(3, process.argv.slice(1))
+}
+
+/** COPY takes a file, or the contents of a folder, into the folder that its last word names. */
+function copy(words: readonly string[], workingDirectory: string): void {
+  for (const source of words.slice(0, -1)) {
+    const name = statSync(join(ROOT, source)).isDirectory() ? '' : basename(source)
+    cpSync(join(ROOT, source), join(workingDirectory, words.at(-1)!, name), { recursive: true })
+  }
+}
 
 function parseDockerfile(text: string): { variables: Environment; healthCheck: string[] } {
   const joined = text.replaceAll('\\\n', ' ')

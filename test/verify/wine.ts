@@ -8,7 +8,7 @@
 //   engine      the engine across a kill
 //   test        `npm test`
 //
-//   npm run verify -- wine [--only clone,engine] [--keep]     needs Wine, MinGW's linker, micromamba and npm's registry
+//   npm run verify -- wine [--only clone,engine] [--keep]     needs Wine, MinGW's linker and npm's registry
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -33,7 +33,7 @@ const OF_THE_PROTOCOL = TEST_FILES.filter(
 )
 
 await verify('wine', { only: { type: 'string' } }, async ({ only }, report) => {
-  requirePrograms('wine', 'wineserver', LINKER, 'micromamba', 'git')
+  requirePrograms('wine', 'wineserver', LINKER, 'git')
   const windows = await Windows.start(join(report.directory, 'windows'))
   // Many homes on Windows have a space in their path.
   const clone = join(windows.drive, 'my clone')
@@ -80,8 +80,7 @@ await verify('wine', { only: { type: 'string' } }, async ({ only }, report) => {
     writeFileSync(join(project, 'package.json'), '{ "name": "project", "private": true, "type": "module" }\n')
     const { vitest, kafkajs } = manifest.devDependencies
     await windows.type(project, [`npm install "../my clone/millrace-${manifest.version}.tgz"`])
-    // npm 10 can crash while it resolves the optional peers of vitest.
-    await windows.type(project, [`npm install --legacy-peer-deps vitest@${vitest} kafkajs@${kafkajs}`])
+    await windows.type(project, [`npm install vitest@${vitest} kafkajs@${kafkajs}`])
     await takeFirstSteps(project, 'millrace start -o', part)
     cpSync(join(project, 'node_modules/millrace/examples/vitest'), project, { recursive: true })
     await runTests(project, 'npx vitest run', part)

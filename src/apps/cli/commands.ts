@@ -1,6 +1,7 @@
 // Registers every command except `millrace start`.
 
 import type { Command } from 'commander'
+import { addBuildAddonCommand } from './addon/command.ts'
 import { addApplyCommand } from './apply/command.ts'
 import { addBundleCommand } from './bundle.ts'
 import { addClusterCommands } from './cluster/try.ts'
@@ -52,6 +53,7 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addFeatureCommands(command, terminal)
   addDoctorCommand(command, terminal)
   addBundleCommand(command, terminal)
+  addBuildAddonCommand(command, terminal)
   addProfileCommands(command, terminal)
   addCompletionCommand(command, terminal)
   addExamples(command, Object.assign({}, EXAMPLES, ...COMMAND_FEATURES.map(({ examples }) => examples)))

@@ -172,6 +172,7 @@ export const EXAMPLES: Examples = {
     'millrace feature set eligible.leader.replicas.version=0 --downgrade',
   ],
   doctor: ['millrace doctor', 'millrace doctor server.properties'],
+  'build-addon': ['millrace build-addon'],
   bundle: ['millrace bundle server.properties --log /var/log/millrace.log'],
   completion: [
     'source <(millrace completion zsh)',

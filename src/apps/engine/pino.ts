@@ -12,6 +12,7 @@
 //
 // Every process writes as an idempotent producer, also the one that has the engine. So lines that meet a full disk, or
 // the end of that process, are sent again in their order, and stored once.
+import '../../base/lib/require-node.ts'
 import { Writable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
 import { checkOptions, checkWholeNumber, type OptionKind } from '../../base/config/options.ts'

@@ -8,6 +8,8 @@
 // Since version 6, TypeScript loads Node's types only where something asks for them.
 /// <reference types="node" preserve="true" />
 
+import '../../base/lib/require-node.ts'
+
 export type { KeyHash } from '../../base/model/key-hashes.ts'
 export * as apis from '../../client/apis.ts'
 export { Client, type ClientOptions } from '../../client/client.ts'

@@ -11,14 +11,23 @@ const PATH_BYTES_MAX = 64
 
 export function addonPath(environment: NodeJS.ProcessEnv = process.env, folder = installedPackage().folder): string {
   if (environment.MILLRACE_ADDON) return environment.MILLRACE_ADDON
-  const built = join(folder, 'build', 'Release', 'millrace.node')
+  const built = builtPath(folder)
   const prebuilt = prebuiltPath(folder)
   return existsSync(built) || !existsSync(prebuilt) ? built : prebuilt
 }
 
+/** A clone's install and `millrace build-addon` put the add-on here. */
+export function builtPath(folder = installedPackage().folder): string {
+  return join(folder, 'build', 'Release', 'millrace.node')
+}
+
 /** The package has prebuilt add-ons for the usual platforms. One build works with all versions of Node. */
 export function prebuiltPath(folder = installedPackage().folder): string {
-  return join(folder, 'prebuilds', `linux-${process.arch}-${libraryOf(process.execPath)}`, 'millrace.node')
+  return join(folder, 'prebuilds', platformOfAddon(), 'millrace.node')
+}
+
+export function platformOfAddon(): string {
+  return `linux-${process.arch}-${libraryOf(process.execPath)}`
 }
 
 /** Tells which C library a program uses. Alpine's is musl. */

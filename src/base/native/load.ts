@@ -9,7 +9,7 @@ import { Socket } from 'node:net'
 import { assert } from '../lib/assert.ts'
 import { requireLibrary } from '../lib/libraries.ts'
 import { hasAddon, platformName } from '../lib/platform.ts'
-import { addonPath } from './addon-path.ts'
+import { addonPath, platformOfAddon } from './addon-path.ts'
 import type {
   Acceptor,
   ArenaBytes,
@@ -28,7 +28,7 @@ import type {
   RecordSieve,
 } from './contract.ts'
 import * as contract from './contract.ts'
-import { lacksPermissions, NEEDS_PERMISSIONS } from './deno-permissions.ts'
+import { lackOfPermissions } from './permissions.ts'
 import { standIn } from './stand-in/stand-in.ts'
 import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
@@ -89,31 +89,38 @@ let isPlatformNoted = hasAddon
 
 /** Says once that this system has no add-on. Throws if the runtime does not let a broker run. */
 export function notePlatform(): void {
+  const refusal = lackOfPermissions()
+  if (refusal !== null) throw new Error(refusal)
   if (isPlatformNoted) return
-  if (lacksPermissions()) throw new Error(NEEDS_PERMISSIONS)
   isPlatformNoted = true
   process.stderr.write(
     `millrace: on ${platformName} it runs in plain JavaScript: right for development and tests, but slow\n`,
   )
 }
 
-/** Loads the bare module at `path`, and checks its constants. */
+/** Loads the bare module at `path`, and checks its constants. An error has the cause, and the way out. */
 export function loadAddon(path: string = addonPath()): Addon {
-  if (!existsSync(path)) {
-    throw new Error(
-      `the native add-on is not there (${path}), and the package has none for this machine. Install g++, make and python3 (Alpine: linux-headers, too), ` +
-        "then run 'npm rebuild millrace' (pnpm: 'pnpm approve-builds'; in a clone: 'npm run build:native'). " +
-        'MILLRACE_NATIVE=off does without it, and is slow.',
-    )
+  if (!existsSync(path)) throw unusable(path, `is not there, and the package has none for ${platformOfAddon()}`)
+  try {
+    const addon = requireLibrary<Addon>(path)
+    checkConstants(addon.constants)
+    return addon
+  } catch (cause) {
+    throw unusable(path, `does not load on this machine: ${(cause as Error).message.replace(`${path}: `, '')}`)
   }
-  const addon = requireLibrary<Addon>(path)
-  checkConstants(addon.constants)
-  return addon
+}
+
+function unusable(path: string, cause: string): Error {
+  const remedy =
+    path === process.env.MILLRACE_ADDON
+      ? 'MILLRACE_ADDON names it: correct or unset that variable.'
+      : "Run 'millrace build-addon' (in a project, through npx, pnpm or yarn), which needs g++, make and python3."
+  return new Error(`the add-on ${path} ${cause}. ${remedy} MILLRACE_NATIVE=off does without it, and is slow.`)
 }
 
 export function checkConstants(constants: Readonly<Record<string, number>>): void {
   for (const [name, value] of Object.entries(contract)) {
-    assert(constants[name] === value, `the add-on has ${name} = ${constants[name]}, the contract ${value}: rebuild it`)
+    assert(constants[name] === value, `the add-on has ${name} = ${constants[name]}, the contract ${value}`)
   }
 }
 

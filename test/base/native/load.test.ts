@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
-import { addonPath } from '../../../src/base/native/addon-path.ts'
+import { addonPath, builtPath } from '../../../src/base/native/addon-path.ts'
 import * as contract from '../../../src/base/native/contract.ts'
 import { checkConstants, loadAddon, loadNative } from '../../../src/base/native/load.ts'
 
@@ -26,15 +26,19 @@ describe('which implementation', () => {
 
   test('a missing add-on says how to build it, and never becomes the stand-in', () => {
     const missing = join(folder, 'millrace.node')
-    expect(() => loadNative({ MILLRACE_ADDON: missing })).toThrow(/npm run build:native/)
+    expect(() => loadNative({ MILLRACE_ADDON: missing })).toThrow("Run 'millrace build-addon'")
     expect(() => loadNative({ MILLRACE_ADDON: missing })).toThrow(missing)
+  })
+
+  test("the add-on asks for no libstdc++, since the system's may be older than the compiler's", () => {
+    expect(readFileSync(builtPath(), 'latin1').match(/\0libstdc\+\+\.so[.\d]*\0/g)).toBeNull()
   })
 })
 
 describe('constants', () => {
   test('an add-on that lacks or changes one is rejected, with the name', () => {
     const { constants } = loadAddon()
-    expect(() => checkConstants({ ...constants, BATCH_CRC: 12 })).toThrow(/BATCH_CRC = 12, the contract 11: rebuild/)
+    expect(() => checkConstants({ ...constants, BATCH_CRC: 12 })).toThrow(/BATCH_CRC = 12, the contract 11/)
     const { DISK_SYNC: _dropped, ...lacking } = constants
     expect(() => checkConstants(lacking)).toThrow(/DISK_SYNC = undefined/)
   })

@@ -13,8 +13,7 @@ const timeoutSeconds = 300
  * Prints whether the checksums are right (the constant is from RFC 3720), and how much faster they are than by tables.
  */
 const CHECKSUMS = `
-  const { addonPath } = await import(process.argv[1])
-  const { crc32c, crc32cSoftware } = (await import('node:module')).createRequire(process.argv[1])(addonPath())
+  const { crc32c, crc32cSoftware } = (await import(process.argv[1])).loadAddon()
   const bytes = new Uint8Array(2 ** 20)
   const bestMs = (sum) => Math.min(...Array.from({ length: 20 }, () => {
     const startedMs = performance.now()
@@ -26,8 +25,9 @@ const CHECKSUMS = `
 
 /** `node` is the command that runs Node.js for this project. */
 export async function tryOut(name: string, node: string[], project: string, { check }: Report): Promise<void> {
-  const dist = join(project, 'node_modules/millrace/dist')
-  const checksums = [...node, '--input-type=module', '-e', CHECKSUMS, join(dist, 'esm/addon-path.js')]
+  const manifest = await runToEnd([...node, '-p', "require.resolve('millrace/package.json')"], { cwd: project })
+  const dist = join(manifest.trim(), '../dist')
+  const checksums = [...node, '--input-type=module', '-e', CHECKSUMS, join(dist, 'esm/load.js')]
   const [isRight, speedup]: [boolean, number] = JSON.parse(await runToEnd(checksums, { timeoutSeconds }))
   // The add-on falls back to tables silently. Emulated CRC instructions are slower than tables, which also shows that
   // they are used.

@@ -11,7 +11,7 @@ import type { Report } from '../lib/verify.ts'
 import { installTarball } from './tarball.ts'
 import { SEEN, USES_PROGRAM } from './uses.ts'
 
-const VERSIONS = { bun: '1.5.0', deno: '2.9.10' }
+const VERSIONS = { bun: '1.5.0', deno: '2.9.11' }
 const COMMAND = 'node_modules/millrace/dist/cli/millrace.js'
 const COMMAND_MS_MAX = 120_000
 const NO_CLUSTER =

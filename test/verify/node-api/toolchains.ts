@@ -7,10 +7,11 @@ import { startBroker } from '../../kit/broker-process.ts'
 import { freePort } from '../../kit/ports.ts'
 import { run, runToEnd } from '../../kit/run.ts'
 import { until } from '../../kit/until.ts'
+import { addCommand } from '../lib/package-managers.ts'
 import { type Report, ROOT } from '../lib/verify.ts'
 import { installTarball, tarballFor } from './tarball.ts'
 
-const TOOLS = { esbuild: '0.28.2', webpack: '5.114.6', pnpm: '12.31.0', bun: '1.5.0' }
+const TOOLS = { esbuild: '0.28.2', webpack: '5.114.6', bun: '1.5.0' }
 const PROGRAMS = join(ROOT, 'test/verify/node-api/programs')
 const ALL_SEEN = '7,gzi,lz4,sna,zst\n'
 
@@ -95,9 +96,7 @@ export async function toolchains({ directory, check }: Report): Promise<void> {
   mkdirSync(project)
   cpSync(PROGRAMS, project, { recursive: true })
   writeFileSync(join(project, 'package.json'), '{ "private": true }')
-  await runToEnd([`${tools}/node_modules/.bin/pnpm`, 'add', '--ignore-scripts', await tarballFor(directory)], {
-    cwd: project,
-  })
+  await runToEnd([...addCommand('pnpm'), await tarballFor(directory)], { cwd: project })
   const runtimes = { pnpm: [process.execPath, project], Bun: [`${tools}/node_modules/.bin/bun`, directory] }
   for (const [name, [runtime, folder]] of Object.entries(runtimes)) {
     const client = await roundTrip([runtime!, join(folder!, 'round-trip.mjs')])

@@ -1,14 +1,16 @@
 // A likeness of Windows: Node's own build for it, under Wine, in a prefix of its own. Commands are typed into Wine's
 // cmd.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { nodeProgram } from '../../../scripts/clients/lib/node-programs.ts'
 import { cached, install } from '../../kit/cache.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
 import { type Environment, runToEnd } from '../../kit/run.ts'
 import { until } from '../../kit/until.ts'
+import { managerScript } from '../lib/package-managers.ts'
 
-const NODE_VERSION = '22.22.2'
+const NODE_VERSION = '26.15.0'
 export const LINKER = 'x86_64-w64-mingw32-ld'
 const ASSEMBLER = 'x86_64-w64-mingw32-as'
 const OUTPUT_CHARACTERS_SHOWN = 4000
@@ -21,13 +23,15 @@ function windowsPath(path: string): string {
   return `Z:${path.replaceAll('/', '\\')}`
 }
 
+/** Returns a folder like that of Node's installer: the program, npm, and npm's batch files. */
 function installNode(): string {
-  const folder = cached(`node-${NODE_VERSION}-windows`, (empty) => {
-    const source = ['--platform', 'win-64', '-c', 'conda-forge', '--no-deps', `nodejs=${NODE_VERSION}`]
-    install(['micromamba', 'create', '-y', '-p', join(empty, 'env'), ...source])
-    simplifyShims(join(empty, 'env/node_modules/npm/node_modules/cmd-shim/lib/index.js'))
+  return cached(`node-${NODE_VERSION}-windows`, (empty) => {
+    copyFileSync(`${nodeProgram(NODE_VERSION, 'win-x64')}.exe`, join(empty, 'node.exe'))
+    const npm = join(empty, 'node_modules/npm')
+    cpSync(join(managerScript('npm'), '../..'), npm, { recursive: true })
+    for (const name of ['npm.cmd', 'npx.cmd']) copyFileSync(join(npm, 'bin', name), join(empty, name))
+    simplifyShims(join(npm, 'node_modules/cmd-shim/lib/index.js'))
   })
-  return join(folder, 'env')
 }
 
 /**
@@ -38,8 +42,6 @@ function simplifyShims(generator: string): void {
   const jump = 'goto #_undefined_# 2>NUL || title %COMSPEC% & '
   const text = readFileSync(generator, 'utf8')
   if (!text.includes(jump)) throw new Error(`${generator} has changed`)
-  // The file is a hard link into micromamba's cache.
-  rmSync(generator)
   writeFileSync(generator, text.replace(jump, ''))
 }
 

@@ -1,2 +1,0 @@
-// Declares what TypeScript programs use of node-headers.mjs.
-export function nodeHeaderPrefix(): string
