@@ -26,12 +26,24 @@ function windowsPath(path: string): string {
 /** Returns a folder like that of Node's installer: the program, npm, and npm's batch files. */
 function installNode(): string {
   return cached(`node-${NODE_VERSION}-windows`, (empty) => {
-    copyFileSync(`${nodeProgram(NODE_VERSION, 'win-x64')}.exe`, join(empty, 'node.exe'))
+    writeFileSync(join(empty, 'node.exe'), withoutPlaceholders(`${nodeProgram(NODE_VERSION, 'win-x64')}.exe`))
     const npm = join(empty, 'node_modules/npm')
     cpSync(join(managerScript('npm'), '../..'), npm, { recursive: true })
     for (const name of ['npm.cmd', 'npx.cmd']) copyFileSync(join(npm, 'bin', name), join(empty, name))
-    simplifyShims(join(npm, 'node_modules/cmd-shim/lib/index.js'))
+    simplifyShims(join(npm, 'node_modules/bin-links/node_modules/cmd-shim/lib/index.js'))
   })
+}
+
+/**
+ * V8 reserves memory with the placeholders of VirtualAlloc2, and ends at once because Wine 8 has that function without
+ * them. With one letter of the name changed it does not find the function, and takes its way for an older Windows.
+ */
+function withoutPlaceholders(program: string): Buffer {
+  const bytes = readFileSync(program)
+  const at = bytes.indexOf('VirtualAlloc2\0')
+  if (at < 0) throw new Error(`${program} has changed`)
+  bytes.write('VirtualAllocX', at)
+  return bytes
 }
 
 /**
