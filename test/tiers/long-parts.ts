@@ -179,7 +179,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('node-api', CLIENT, ['src/base/native']),
   script('browser-streams', ['examples/browser-streams'], CLIENT),
   script('test-runners', ['src/apps/testing']),
-  script('install', PACKAGE, ['src/apps/cli/addon']),
+  script('install', PACKAGE),
   script('workflows', ['.github', '.ci']),
   script('wine', PACKAGE, [
     'scripts',
@@ -196,6 +196,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   oneAtATime(files('manual/one-host', MANUAL_FILES, ['README.md', 'docs', 'examples'], COMMAND, CLIENT, BALANCE, TIER)),
   play('clone', 'clone --small', ['README.md', 'docs/install.md'], PACKAGE),
   play('client-package', 'client-package --small', ['docs/install.md'], PACKAGE, CLIENT),
+  play('install', 'install --only npm,build,git', ['docs/install.md', 'src/apps/cli/addon'], PACKAGE),
   ...['tryOut', 'ranApart', 'growth', 'failures'].map((part) => hosts(part, ['docs/cluster.md'], COMMAND)),
   ...['backup', 'tiering'].map((part) => hosts(part, ['docs/cluster.md'], TIER)),
   ...['docker', 'nat'].map((part) => hosts(part, ['docs/listeners.md'])),
