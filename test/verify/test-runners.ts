@@ -121,7 +121,7 @@ function createReleaseProject(directory: string): string {
 
 /** The name of an in-memory broker's directory has its pid. */
 function memoryDirectories(): string[] {
-  return readdirSync('/dev/shm').filter((name) => /^millrace-\w+-\d+-/.test(name))
+  return readdirSync('/dev/shm').filter((name) => /^millrace-scratch-/.test(name))
 }
 
 function createProject(directory: string): void {

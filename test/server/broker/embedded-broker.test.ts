@@ -12,7 +12,7 @@ const root = new URL('../../../dist/esm/index.js', import.meta.url).href
 const { Broker, SettingsError } = (await import(root)) as Package
 
 const memoryDirectories = (processId = process.pid) =>
-  readdirSync('/dev/shm').filter((name) => new RegExp(`^millrace-\\d+-${processId}-`).test(name))
+  readdirSync('/dev/shm').filter((name) => new RegExp(`^millrace-scratch-\\d+-${processId}-`).test(name))
 
 async function roundTrip(port: number, topic: string, values: string[]): Promise<string[]> {
   const client = await Client.connect({ host: '127.0.0.1', port })
