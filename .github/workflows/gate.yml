@@ -28,7 +28,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # Earlier releases are built from the history.
+          # The last release is built from the history.
           fetch-depth: 0
       - uses: actions/cache@v6
         with:

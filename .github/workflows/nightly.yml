@@ -27,7 +27,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # Earlier releases are built from the history.
+          # Releases are built from the history.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v3
       - uses: actions/setup-go@v7

@@ -41,12 +41,8 @@ const PARTS = ['plain', ...MANAGERS, 'build', 'git', 'old-nodes', 'musl', 'arm64
 const BUILD_SECONDS = 1200
 const page = new Page('docs/install.md')
 
-Object.assign(process.env, {
-  // Yarn 4 reads none of npm's settings.
-  YARN_NPM_REGISTRY_SERVER: install(['npm', 'config', 'get', 'registry']).trim(),
-  // It refuses a dependency for a day after its release, so the result would depend on the hour.
-  YARN_NPM_MINIMAL_AGE_GATE: '0',
-})
+// Yarn 4 reads none of npm's settings.
+process.env.YARN_NPM_REGISTRY_SERVER = install(['npm', 'config', 'get', 'registry']).trim()
 
 await verify(
   'install',
