@@ -52,3 +52,10 @@ test('under --permission the engine, a broker, a cluster and the command say why
   })
   expect((await run([...node, '-e', program], { cwd })).stdout).toBe(stderr.repeat(3))
 })
+
+test('doctor names an add-on that does not load', async () => {
+  const env = { MILLRACE_NATIVE: 'on', MILLRACE_ADDON: `${cwd}package.node` }
+  const { code, stdout } = await run([process.execPath, 'dist/cli/millrace.js', 'doctor', '--no-measure'], { cwd, env })
+  expect(stdout).toMatch(/^add-on +bad +no broker starts$.*package\.node is not there/ms)
+  expect(code).toBe(1)
+})

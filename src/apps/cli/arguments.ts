@@ -5,8 +5,8 @@ import { instantOf } from '../../base/lib/instant.ts'
 import type { NamedValue } from '../../client/admin/configs.ts'
 import type { TopicChoice } from '../../client/partitions.ts'
 
-/** `Temporal` would also take a leap second, as the second before it. */
-const DATETIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d(?::[0-5]\d(?:\.\d{1,9})?)?)(Z|[+-]\d\d:\d\d)?$/
+/** `Temporal` would also take a leap second, as the second before it. It takes no digits beyond nanoseconds. */
+const DATETIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d(?::[0-5]\d(?:\.\d{1,9})?)?)(?:(?<=\.\d{9})\d+)?(Z|[+-]\d\d:\d\d)?$/
 
 /** Parses an ISO 8601 date and time into milliseconds since 1970. Without an offset it is in UTC. */
 export function parseDatetime(text: string): number {

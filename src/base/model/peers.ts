@@ -7,20 +7,41 @@
  */
 export const GENERATION = { name: 'millrace.generation', minVersion: 0, maxVersion: 3 } as const
 
-/** This is the oldest release whose nodes may register. */
+/** This is the oldest release whose nodes may register, and whose brokers a client uses. */
 const OLDEST = { release: '0.6.0', generation: 3 } as const
+const RETIRED = `a release of millrace before ${OLDEST.release}`
 
 /** Only the client software `millrace` gets these tags. Clients of 0.6.0 send a table's conditions only after both. */
 export const HANDSHAKE_TAGS = { generation: GENERATION.maxVersion, judgesConditions: true } as const
 
 /** Every release of millrace needs at least this metadata.version, and Apache Kafka supports older ones. */
 const OLDEST_METADATA_VERSION = 25
+const PRODUCE_KEY = 0
 
 export type RegisteredRanges = readonly { name: string; minSupportedVersion: number; maxSupportedVersion: number }[]
 
-/** A broker without the tag counts as Apache Kafka, so no extension is assumed. */
-export function isMillraceHandshake({ generation }: { readonly generation?: number | undefined }): boolean {
+/** These are the members of an ApiVersions response that tell the software. */
+interface Handshake {
+  readonly apiKeys: readonly { readonly apiKey: number }[]
+  readonly supportedFeatures: readonly { readonly name: string; readonly minVersion: number }[]
+  readonly generation?: number | undefined
+}
+
+/** Any other broker counts as Apache Kafka, so no extension is assumed. */
+export function isMillraceHandshake({ generation }: Handshake): boolean {
   return generation !== undefined
+}
+
+/**
+ * Returns why a client must not use the broker, with the step to take, or null. Taken for Apache Kafka, a broker of a
+ * retired release would hide what it has, such as the growth of a topic that a mirror copies. No controller listener
+ * sends a generation, so only a listener that serves Produce is judged.
+ */
+export function whyTooOldForClient({ apiKeys, supportedFeatures, generation }: Handshake): string | null {
+  if (generation !== undefined || !apiKeys.some(({ apiKey }) => apiKey === PRODUCE_KEY)) return null
+  const oldest = supportedFeatures.find(({ name }) => name === 'metadata.version')?.minVersion
+  if (oldest !== OLDEST_METADATA_VERSION) return null
+  return `the broker runs ${RETIRED}, which this release cannot use: install ${OLDEST.release} or later on it`
 }
 
 /**
@@ -29,14 +50,14 @@ export function isMillraceHandshake({ generation }: { readonly generation?: numb
  */
 export function softwareWithoutExtensions(features: RegisteredRanges): string | null {
   if (isKafka(features)) return 'Apache Kafka'
-  return isRetired(features) ? `a release of millrace before ${OLDEST.release}` : null
+  return isRetired(features) ? RETIRED : null
 }
 
 /** Returns why the node is too old to register, with the step to take, or null. */
 export function whyTooOld(nodeId: number, features: RegisteredRanges): string | null {
   if (!isRetired(features)) return null
   return (
-    `Node ${nodeId} runs a release of millrace before ${OLDEST.release}, which cannot join this cluster. ` +
+    `Node ${nodeId} runs ${RETIRED}, which cannot join this cluster. ` +
     `Install ${OLDEST.release} or later on it, and start it again on the same directories.`
   )
 }

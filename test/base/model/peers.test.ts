@@ -7,6 +7,7 @@ import {
   nodesWithoutExtensions,
   softwareWithoutExtensions,
   whyTooOld,
+  whyTooOldForClient,
 } from '../../../src/base/model/peers.ts'
 
 const range = (name: string, min: number, max: number) => ({ name, minSupportedVersion: min, maxSupportedVersion: max })
@@ -15,8 +16,19 @@ const BEFORE_GENERATIONS = [range('metadata.version', 25, 33)]
 const ofGeneration = (generation: number) => [...BEFORE_GENERATIONS, range(GENERATION.name, 0, generation)]
 const RETIRED = 'a release of millrace before 0.6.0'
 
-test('a broker is millrace only if its handshake has the generation', () => {
-  expect([isMillraceHandshake(HANDSHAKE_TAGS), isMillraceHandshake({})]).toEqual([true, false])
+const handshake = (oldest: number | null, apiKey = 0) => ({
+  apiKeys: [{ apiKey }],
+  supportedFeatures: oldest === null ? [] : [{ name: 'metadata.version', minVersion: oldest }],
+})
+
+test.each([
+  ['this release', { ...handshake(25), ...HANDSHAKE_TAGS }, true, null],
+  ['Apache Kafka', handshake(7), false, null],
+  ['a broker without feature levels', handshake(null), false, null],
+  ['a controller listener', handshake(25, 55), false, null],
+  ['0.5.0', handshake(25), false, expect.stringMatching(/before 0\.6\.0.*: install 0\.6\.0 or later on it$/)],
+])('the handshake of %s', (_, response, isMillrace, refusal) => {
+  expect([isMillraceHandshake(response), whyTooOldForClient(response)]).toEqual([isMillrace, refusal])
 })
 
 test.each([

@@ -12,7 +12,7 @@ import { unexpectedExits } from '../../kit/node-process.ts'
 import { run, runToEnd } from '../../kit/run.ts'
 import { aclOf, createAcls } from '../../kit/security.ts'
 import { QUICK_SETTINGS } from '../../kit/settings.ts'
-import { until } from '../../kit/until.ts'
+import { retry, until } from '../../kit/until.ts'
 import type { Release } from '../lib/releases.ts'
 import type { Report } from '../lib/verify.ts'
 import { type DataCase, NO_EXPIRY, startOnFixture } from './data-case.ts'
@@ -35,7 +35,7 @@ export const RUINED_NODE: DataCase = {
 
   async write({ folder }, built) {
     const broker = await startOnFixture({ directory: join(folder, 'data'), settings: SETTINGS, release: built })
-    await fillAndRuin(broker.port, 1)
+    await fillAndRuin(built, broker.port, 1)
     await broker.exited
   },
 
@@ -67,8 +67,9 @@ export const RUINED_CLUSTER: DataCase = {
     await cluster.assignPorts()
     for (const id of cluster.ids) await formatMillrace(cluster.settingsOf(id), { release: built })
     await Promise.all(cluster.ids.map((id) => cluster.start(id)))
-    writeFileSync(join(folder, 'active-controller.txt'), `${await cluster.activeController()}`)
-    await fillAndRuin(cluster.portOf(1), 3)
+    const status = await retry(() => inRelease(built, cluster.portOf(1), 'status'))
+    writeFileSync(join(folder, 'active-controller.txt'), /node (\d+) is active/.exec(status)![1]!)
+    await fillAndRuin(built, cluster.portOf(1), 3)
     await until(() => unexpectedExits.length > 0, 30_000, 'the exit of a node')
     await cluster.close()
     unexpectedExits.splice(0)
@@ -93,14 +94,14 @@ export const RUINED_CLUSTER: DataCase = {
   },
 }
 
+function inRelease(built: string, port: number, line: string, input = ''): Promise<string> {
+  return runToEnd(millraceCommand([...line.split(' '), '-b', `127.0.0.1:${port}`], {}, { release: built }), { input })
+}
+
 /** The second append makes the value too long. */
-async function fillAndRuin(port: number, replicas: number): Promise<void> {
-  const address = `127.0.0.1:${port}`
-  await millrace(
-    `topic create orders --partitions 1 --replication-factor ${replicas} --config retention.ms=-1`,
-    address,
-  )
-  await runToEnd(millraceCommand(['produce', 'orders', '-b', address]), { input: 'one\ntwo\n' })
+async function fillAndRuin(built: string, port: number, replicas: number): Promise<void> {
+  await inRelease(built, port, `topic create orders -p 1 --replication-factor ${replicas} --config retention.ms=-1`)
+  await inRelease(built, port, 'produce orders', 'one\ntwo\n')
   const client = await Client.connect(port)
   await createAcls(client, [aclOf('alice', Operation.Read, ResourceType.Topic, 'orders')])
   const append = (letter: string) => {

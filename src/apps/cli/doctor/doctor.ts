@@ -21,7 +21,7 @@ interface DoctorOptions {
 export function addDoctorCommand(parent: Command, terminal: Terminal): void {
   parent
     .command('doctor')
-    .description('Check this machine for settings that slow a broker down. Exits with 1 if data is at risk.')
+    .description('Check this machine for settings that slow a broker down. Exits with 1 if one is bad.')
     .argument('[server.properties]', 'the settings file of the broker, whose log directories are checked')
     .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect)
     .option('--no-measure', 'do not measure the disks, which writes up to 512 MiB to each and slows a running broker')
@@ -34,6 +34,7 @@ export function addDoctorCommand(parent: Command, terminal: Terminal): void {
         const directories = new Set([...paths, metadataLogDir ?? paths[0]!])
         const facts = factsOf(thisMachine(), [...directories], measure)
         const findings = [
+          ...(await addonFindings()),
           ...findingsOf(facts),
           ...hostFindings(facts),
           ...securityFindings(settings, Date.now()),
@@ -47,6 +48,17 @@ export function addDoctorCommand(parent: Command, terminal: Terminal): void {
         terminal.setExitCode(1)
       }
     })
+}
+
+/** No install script proves that the add-on loads, so this may be the first that anybody hears of it. */
+async function addonFindings(): Promise<Finding[]> {
+  const { loadNative } = await import('../../../base/native/load.ts')
+  try {
+    loadNative()
+    return []
+  } catch (error) {
+    return [{ name: 'add-on', found: 'no broker starts', state: 'bad', why: (error as Error).message }]
+  }
 }
 
 function textOf(findings: readonly Finding[]): string {

@@ -16,6 +16,8 @@ export function decoded(text: Buffer, encoding: Encoding | undefined): Buffer {
   const trimmed = text.toString('latin1').trim()
   const alphabet = /[-_]/.test(trimmed) ? 'base64url' : 'base64'
   const bytes = encoding === 'hex' ? hexBytes(trimmed) : base64Bytes(trimmed, { alphabet })
-  if (bytes === null) throw new InputError(`it is not ${encoding}`)
-  return bytes
+  if (bytes !== null) return bytes
+  throw new InputError(
+    encoding === 'hex' ? 'it is not hex' : 'it is not base64 in one alphabet, with right padding or none',
+  )
 }

@@ -12,14 +12,16 @@ const UTF8_MARK = Buffer.from([0xef, 0xbb, 0xbf])
 
 export class Lines {
   readonly #isRaw: boolean
+  readonly #otherWay: string
   #rest: Buffer[] = []
   #restBytes = 0
   /** The number of the last line that was yielded, counted from 1. */
   number = 0
 
-  /** With `isRaw`, every byte but the line feed belongs to a line, and a line need not be text. */
-  constructor(isRaw: boolean) {
+  /** With `isRaw`, every byte but the line feed belongs to a line, and a line need not be text unless it is JSON. */
+  constructor(isRaw: boolean, isJson = false) {
     this.#isRaw = isRaw
+    this.#otherWay = isJson ? 'give bytes as {"base64": "…"}' : 'add --raw to keep its bytes'
   }
 
   *take(bytes: Buffer): Generator<Buffer> {
@@ -55,7 +57,7 @@ export class Lines {
     const hasZero = line.includes(0) || (this.number === 1 && bytes[end + 1] === 0)
     if (hasZero || !isUtf8(line)) {
       const sign = hasZero ? ', but has zero bytes as in UTF-16' : ''
-      throw new InputError(`line ${this.number} is not UTF-8${sign}: save it as UTF-8, or add --raw to keep its bytes`)
+      throw new InputError(`line ${this.number} is not UTF-8${sign}: save it as UTF-8, or ${this.#otherWay}`)
     }
     if (this.number === 1) line = withoutMark(line)
     return line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line

@@ -115,7 +115,7 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
       await showingProgress(isTyped ? {} : terminal, sample, async () => {
         try {
           for (const record of given ?? []) sender.add(record)
-          if (given === null) await sendLines(input, new Lines(options.raw === true), sender, readRecord)
+          if (given === null) await sendLines(input, new Lines(options.raw === true, options.json), sender, readRecord)
         } finally {
           // The records before an invalid line are still produced.
           await sender.end()

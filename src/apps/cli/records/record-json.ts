@@ -106,7 +106,7 @@ function base64In(object: Buffer): Buffer | null {
   const content = new JsonReader(written)
   const text = content.peek() === '"' ? content.string() : fail("'base64' is not a string")
   // The padding may be missing. Bits that are left over show that the text was cut.
-  const padded = text.padEnd(Math.ceil(text.length / 4) * 4, '=')
+  const padded = text.endsWith('=') ? text : text.padEnd(Math.ceil(text.length / 4) * 4, '=')
   return base64Bytes(padded, { lastChunkHandling: 'strict' }) ?? fail("'base64' is truncated, or is not valid base64")
 }
 

@@ -118,3 +118,13 @@ describe('JSON', () => {
     }
   })
 })
+
+test('a line of JSON that is not UTF-8 is advised base64, since --raw would not help', () => {
+  expect(() => [...new Lines(false, true).take(Buffer.from('"caf\xe9"\n', 'latin1'))]).toThrow(/or give bytes as/)
+})
+
+test('base64 in JSON has right padding or none', () => {
+  const read = (base64: string) => recordFromJson(Buffer.from(JSON.stringify({ value: { base64 } })))
+  expect([`${read('YQ')!.value}`, `${read('YQ==')!.value}`]).toEqual(['a', 'a'])
+  expect(() => read('YQ=')).toThrow(/base64/)
+})

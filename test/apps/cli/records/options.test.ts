@@ -68,7 +68,7 @@ test('lines are split by a format and decoded, and one that does not fit is name
   await millrace('produce split --encoding hex -k :', ['6b:FF00\n'])
   expect(await printed('consume split -e -F %k,%S,%v{hex}\\n')).toEqual(['a,2,0001', 'b],-1,', 'k,2,ff00'])
   expect(await millrace('produce split --encoding base64', ['not base64!\n'])).toContain(
-    '! millrace: line 1: it is not base64',
+    '! millrace: line 1: it is not base64 in one alphabet, with right padding or none',
   )
 })
 
