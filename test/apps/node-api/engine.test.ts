@@ -42,9 +42,7 @@ test('an engine on a disk says once that it keeps one copy, and refuses the call
   await own.topic('orders', { replicas: 3 })
   expect(notices).toEqual(['orders has one copy, not 3: an engine does not replicate'])
   // @ts-expect-error The type lacks the call.
-  await expect(own.admin.addPartitionsInOrder('orders', { times: 2 })).rejects.toMatchObject({
-    code: 'ERR_UNSUPPORTED',
-  })
+  await expect(own.admin.growTopicInOrder('orders', { times: 2 })).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
   await own.close()
   await expect(own.admin.listTopics()).rejects.toMatchObject({ code: 'ERR_ENGINE_CLOSED' })
   await removeDirectory(dir)
