@@ -15,7 +15,7 @@ export function parseDatetime(text: string): number {
   const instant = instantOf(datetime + zone)
   if (instant === null) throw new InvalidArgumentError('That day or time does not exist.')
   // Negative timestamps have special meanings in ListOffsets.
-  if (instant.epochMilliseconds < 0) throw new InvalidArgumentError('It is before 1970.')
+  if (instant.epochMilliseconds < 0) throw new InvalidArgumentError('It is not a date and time from 1970 on.')
   return instant.epochMilliseconds
 }
 

@@ -228,7 +228,9 @@ test('invalid arguments are rejected without a broker', async () => {
   expect(await reset('--topic t --to-offset -1')).toContain('It is not an offset.')
   expect(await reset('--topic t --shift-by far')).toContain('It is not a count.')
   expect(await reset('--topic t --to-datetime yesterday')).toContain('It is not a date and time')
-  expect(await reset('--topic t --to-datetime 1969-12-31T23:59:59Z')).toContain('It is before 1970')
+  expect(await reset('--topic t --to-datetime 1969-12-31T23:59:59Z')).toContain(
+    'It is not a date and time from 1970 on',
+  )
   expect(await reset('--topic t --to-datetime 2026-02-30T12:00:00Z')).toContain('That day or time does not exist')
 })
 

@@ -1,8 +1,9 @@
 // Do the programs of the last release run on this build? Its tests of the engine, the embedded broker and the examples
 // run against this package, its command runs against this broker, and the command lines of its tests run against this
 // command.
-import { copyFileSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { SCRATCH_PREFIX } from '../../../src/base/lib/scratch-paths.ts'
 import { type Environment, run } from '../../kit/run.ts'
 import { installRelease, LAST_RELEASE, unpackRelease } from '../lib/releases.ts'
 import { type Report, ROOT } from '../lib/verify.ts'
@@ -27,11 +28,18 @@ export async function checkPrograms(report: Report): Promise<void> {
   copyFileSync(join(ROOT, 'package.json'), join(folder, 'package.json'))
   for (const name of ['dist', 'build']) symlinkSync(join(ROOT, name), join(folder, name))
   symlinkSync(join(installRelease(LAST_RELEASE.commit), 'node_modules'), join(folder, 'node_modules'))
+  followScratchName(folder)
   await checkTests("tests of its users' programs", folder, PROGRAM_TESTS, {}, report)
 
   copyFileSync(join(import.meta.dirname, 'command.mjs'), join(folder, 'test/apps/cli/millrace.ts'))
   const env = { MILLRACE_TESTS_COMMAND: join(ROOT, 'dist/cli/millrace.js') }
   await checkTests('tests of its command lines', folder, COMMAND_TESTS, env, report)
+}
+
+/** One test looks for the directory of a broker in memory, whose name no program knows. */
+function followScratchName(folder: string): void {
+  const path = join(folder, 'test/server/broker/embedded-broker.test.ts')
+  writeFileSync(path, readFileSync(path, 'utf8').replace('`^millrace-', `\`^${SCRATCH_PREFIX}`))
 }
 
 async function checkTests(subject: string, cwd: string, names: string[], env: Environment, { check, say }: Report) {
