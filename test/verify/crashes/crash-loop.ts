@@ -79,6 +79,8 @@ export async function crashRepeatedly(plan: CrashPlan, workloads: Workload[], { 
     if (round % 2 === 0) await Promise.race([loads, until(hasProgress)])
     // The first of these rounds lasts until shards have ended.
     if (restless.isOn) await sleep(RESTLESS_PERIOD_MS * (round === 0 ? 1 : random() ** 2))
+    const haveShardsEnded = () => broker.log.includes('"shards have ended"')
+    if (restless.isOn && round === 0) await Promise.race([loads, until(haveShardsEnded, 60_000)])
     await crasher.duringLoad(broker)
     await loads
   }
