@@ -196,7 +196,7 @@ class SharedTail {
 }
 
 function tailOf({ topic, partition }, from, signal) {
-  return topic.tail(partition, { ...COMMITTED, from, bytesMax: FETCH_BYTES, signal })
+  return topic.tail(partition, { from, bytesMax: FETCH_BYTES, signal })
 }
 
 function warnOfCrowd(onError, cause) {

@@ -33,7 +33,7 @@ async function main() {
   const log = await connect({ bootstrap, registry, onNotice: (message) => logger.warn(message) })
   const orders = { topics: ['orders'], schema: true, concurrency: 8 }
   const ledger = log.consume({ ...orders, group: 'ledger', order: 'key' }, book)
-  const shipping = log.work({ ...orders, group: 'shipping', from: 'beginning', isolation: 'read_committed' }, ship)
+  const shipping = log.work({ ...orders, group: 'shipping' }, ship)
   shipping.on('givenUp', ({ partition, offset, error }) =>
     logger.error({ partition, offset, err: error }, 'not shipped'),
   )

@@ -98,6 +98,9 @@ export const EXTENSIONS: readonly Extension[] = [
     reason: 'They are part of the state, which must be read and written as a whole.',
     tags: [
       'ReadShareGroupStateRequest.topics.partitions.fromOffset',
+      'ReadShareGroupStateRequest.topics.partitions.logEpoch',
+      'ReadShareGroupStateRequest.topics.partitions.logEpochEnd',
+      'ReadShareGroupStateResponse.results.partitions.logEpoch',
       'ReadShareGroupStateResponse.results.partitions.stateBatches.retryAtMs',
       'ReadShareGroupStateResponse.results.partitions.nextOffset',
       'ReadShareGroupStateResponse.results.partitions.createdMs',

@@ -177,6 +177,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('console', ['src/apps/console', 'src/base/http']),
   script('monitoring', ['src/base/observe', 'src/server/broker/http', 'examples']),
   script('node-api', CLIENT, ['src/base/native']),
+  ...['', ' --upgrade'].map((flags) => script(`first-programs${flags}`, CLIENT, SHARE, GROUPS, ['src/apps/engine'])),
   script('browser-streams', ['examples/browser-streams'], CLIENT),
   script('test-runners', ['src/apps/testing']),
   script('install', PACKAGE),

@@ -5,6 +5,7 @@ import type { Command } from 'commander'
 import { Cluster } from '../../client/admin/cluster.ts'
 import type { Outcome } from '../../client/admin/errors.ts'
 import { type Client, isRequestFailure, RefusedError } from '../../client/client.ts'
+import { InvalidTopicError, UnsupportedError } from '../../client/log/errors.ts'
 import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
 import type { SecuredAddress } from '../../client/routing/connect.ts'
 import { Connections, connectToAny, VIEW_TIMEOUT_MS } from '../../client/routing/connections.ts'
@@ -85,7 +86,9 @@ export async function reportingErrors(terminal: Terminal, action: () => Promise<
   try {
     await action()
   } catch (error) {
-    const isExpected = isRequestFailure(error) || error instanceof UnreadableError || error instanceof InputError
+    const isRefused = error instanceof InvalidTopicError || error instanceof UnsupportedError
+    const isExpected =
+      isRefused || isRequestFailure(error) || error instanceof UnreadableError || error instanceof InputError
     if (!isExpected) throw error
     terminal.writeError(`millrace: ${error.message}`)
     terminal.setExitCode(1)

@@ -62,8 +62,9 @@ export function forward(
       { topic, partition, offset, attempts: 1, error },
       `and is not forwarded: ${error.message}`,
     )
-  const consumer: Consumer = local.consumeBatches({ ...limits, group, topics: [topic], onError }, (batch) =>
-    copy(batch, own ?? (remote as Log), to, giveUp),
+  const consumer: Consumer = local.consumeBatches(
+    { ...limits, group, topics: [topic], holdRetention: true, onError },
+    (batch) => copy(batch, own ?? (remote as Log), to, giveUp),
   )
   consumer.mayAbort = true
   passLostRanges(consumer, connect)

@@ -1,15 +1,18 @@
-// Ends what the program's earlier runs have left behind: their members of groups, and their open transactions. Both
-// have died with their engine, so no session and no timeout need run out.
+// Ends what the program's earlier runs have left behind: their members of groups, their deliveries of jobs, and their
+// open transactions. All have died with their engine, so no session and no timeout need run out.
 //
 // Owner: the calling thread, in the background of `Engine.open`.
 // Invariant: it touches nothing of this run, and nothing of a client that can outlive the engine.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { describeTransactionsApi } from '../../base/wire/generated/65-describe-transactions.ts'
+import { writeShareGroupStateApi } from '../../base/wire/generated/85-write-share-group-state.ts'
 import { listGroups } from '../../client/apis.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../../client/client.ts'
 import { initProducer } from '../../client/producer/identity.ts'
 import { isTransient, type Notify, pause, retrying } from '../../client/routing/retries.ts'
+import { DeliveryState, UNCHANGED, UNKNOWN } from '../../groups/share/contract.ts'
 import { type Connect, dialEngine, endsWithEngine, removeMembers } from './local-log.ts'
+import type { InterruptedJob, RunningJobs } from './running-jobs.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 /**
@@ -29,6 +32,7 @@ export interface LeftoversOptions {
   /** It is false if the directory has never had a group. */
   readonly hasGroups: boolean
   readonly transactionalIds: TransactionalIds
+  readonly runningJobs: RunningJobs | undefined
   readonly notify: Notify
 }
 
@@ -52,9 +56,11 @@ export class Leftovers {
   }
 
   async #clear(): Promise<void> {
-    const { hasGroups, transactionalIds } = this.#options
+    const { hasGroups, transactionalIds, runningJobs } = this.#options
     await Promise.all([
       hasGroups && this.#persist('members', (engine) => this.#removeMembers(engine)),
+      runningJobs?.hasInterrupted &&
+        this.#persist('deliveries', (engine) => this.#countDeliveries(engine, runningJobs)),
       transactionalIds.abandoned.length > 0 && this.#persist('transactions', (engine) => this.#abort(engine)),
     ])
   }
@@ -81,6 +87,15 @@ export class Leftovers {
     if (groupIds.length > 0) await removeMembers(engine, groupIds, isDead)
   }
 
+  async #countDeliveries(engine: Client, runningJobs: RunningJobs): Promise<void> {
+    const { errorCode, groups } = await engine.request(listGroups, { statesFilter: [], typesFilter: ['share'] })
+    throwIfError(errorCode)
+    for (const { groupId } of groups) {
+      for (const job of runningJobs.interruptedOf(groupId)) await storeDelivery(engine, groupId, job)
+    }
+    runningJobs.forgetInterrupted()
+  }
+
   /** Rejects with a retriable error until every partition has its marker, so that reads find the whole log stable. */
   async #abort(engine: Client): Promise<void> {
     const { transactionalIds } = this.#options
@@ -102,4 +117,26 @@ export class Leftovers {
     if (isEnding) throw new RefusedError(ErrorCode.ConcurrentTransactions, 'their markers are not written yet')
     await transactionalIds.forgetEarlier()
   }
+}
+
+/** A stored state with a higher count, or a settled one, overrides this. So it may be stored any number of times. */
+async function storeDelivery(engine: Client, groupId: string, job: InterruptedJob): Promise<void> {
+  const { topicId, partition, offset, deliveryCount } = job
+  const range = {
+    firstOffset: offset,
+    lastOffset: offset,
+    deliveryState: DeliveryState.Available,
+    deliveryCount,
+    retryAtMs: 0,
+  }
+  const unfenced = { stateEpoch: -1, leaderEpoch: -1, createdMs: -1 }
+  const row = { partition, ...unfenced, startOffset: UNCHANGED, deliveryCompleteCount: UNKNOWN, stateBatches: [range] }
+  const { results } = await engine.request(writeShareGroupStateApi, {
+    groupId,
+    topics: [{ topicId, partitions: [row] }],
+  })
+  const { errorCode, errorMessage } = results[0]!.partitions[0]!
+  // The topic, or the group's state of it, may have been deleted.
+  const isGone = errorCode === ErrorCode.UnknownTopicOrPartition || errorCode === ErrorCode.InvalidRequest
+  if (!isGone) throwIfError(errorCode, errorMessage)
 }

@@ -8,10 +8,12 @@ import { promisify } from 'node:util'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import { fromWords } from '../../base/lib/int64.ts'
 import { realClock } from '../../base/lib/real-env.ts'
-import { releaseSlices, SLICE_MEMORY, SLICE_ROW_WORDS } from '../../base/memory/slices.ts'
+import { forEachAborted, releaseSlices, SLICE_MEMORY, SLICE_ROW_WORDS } from '../../base/memory/slices.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
 import { LATEST, verifyMark } from '../../base/model/offset-marks.ts'
+import type { IsolationLevel } from '../../client/consumer/positions.ts'
+import type { AbortedTransaction } from '../../client/fetched-batches.ts'
 import { type EngineError, LogReadError, readError } from '../../client/log/errors.ts'
 import { batchesOf } from '../../client/log/log-batch.ts'
 import type { AppendTarget } from '../../client/producer/batch.ts'
@@ -19,7 +21,7 @@ import { plausiblePartOf } from '../../client/suspect-batches.ts'
 import type { OffsetResult } from '../../server/api/owner-calls.ts'
 import { FetchMessage, FetchResponseMessage } from '../../server/shard/cross-shard/messages/fetch.ts'
 import { OFFSET_FOR, OwnerCallMessage, OwnerResultMessage } from '../../server/shard/cross-shard/messages/owner-call.ts'
-import { HIGH_WATERMARK } from '../../storage/log/read/commit-limit.ts'
+import { HIGH_WATERMARK, TXN_COMMITTED } from '../../storage/log/read/commit-limit.ts'
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import type { PartitionReads } from '../node-api/partition-reads.ts'
 import type { CallerChannels } from './caller-channels.ts'
@@ -36,6 +38,8 @@ const LOST = 'CORRUPT_MESSAGE'
 interface ReadTarget {
   readonly route: PartitionRoute
   readonly name: string
+  /** See storage/log/read/commit-limit.ts. */
+  readonly isolation: number
 }
 
 interface Fetched {
@@ -44,7 +48,10 @@ interface Fetched {
    * a response.
    */
   readonly bytes: Buffer
+  readonly aborted: readonly AbortedTransaction[]
   readonly highWatermark: number
+  /** The reader's isolation lets it read up to here. */
+  readonly limit: number
 }
 
 export class Reads {
@@ -58,32 +65,48 @@ export class Reads {
     this.#caller = caller
   }
 
-  of(route: PartitionRoute, appended: AppendTarget): PartitionReads {
-    const target = { route, name: appended.name }
-    // A reader that has reached the end waits before it fetches again.
-    let endOffset = Number.NaN
+  of(route: PartitionRoute, appended: AppendTarget, level: IsolationLevel): PartitionReads {
+    const target = {
+      route,
+      name: appended.name,
+      isolation: level === 'read_committed' ? TXN_COMMITTED : HIGH_WATERMARK,
+    }
+    // A reader that has reached the end waits before it fetches again. The end of a transaction raises the high
+    // watermark too.
+    let seen = { limit: Number.NaN, highWatermark: Number.NaN }
     return {
-      // The end includes acknowledged records that are not yet below the high watermark, for which a read then waits.
-      offsetAt: async (timestamp) =>
-        Math.max(timestamp === LATEST ? appended.acknowledgedOffset : -1, await this.#offsetFor(target, timestamp)),
+      offsetAt: (timestamp) =>
+        timestamp === LATEST ? this.#endOf(target, appended.acknowledgedOffset) : this.#offsetFor(target, timestamp),
       fetch: async (offset, bytesMax, signal) => {
-        if (offset >= endOffset) await this.#grown(target, endOffset, signal)
+        if (offset >= seen.limit) await this.#grown(target, seen.highWatermark, signal)
         if (signal?.aborted) return { batches: [], nextOffset: offset }
-        const { highWatermark, ...found } = await this.#read(target, offset, bytesMax).catch((error) =>
+        const { highWatermark, limit, ...found } = await this.#read(target, offset, bytesMax).catch((error) =>
           this.#readAtDamage(error, target, offset, signal),
         )
-        endOffset = highWatermark
+        seen = { highWatermark, limit }
         return found
       },
       close() {},
     }
   }
 
+  /**
+   * The end includes acknowledged records that are not yet below the high watermark, for which a read then waits. But
+   * with read_committed it comes before an open transaction.
+   */
+  async #endOf(target: ReadTarget, acknowledgedOffset: number): Promise<number> {
+    const [highWatermark, limit] = await Promise.all([
+      this.#offsetFor({ ...target, isolation: HIGH_WATERMARK }, LATEST),
+      target.isolation === TXN_COMMITTED ? this.#offsetFor(target, LATEST) : Number.POSITIVE_INFINITY,
+    ])
+    return limit < highWatermark ? limit : Math.max(acknowledgedOffset, highWatermark)
+  }
+
   async #read(target: ReadTarget, offset: number, bytesMax: number) {
-    const { bytes, highWatermark } = await this.#track(() => this.#fetch(target, offset, bytesMax))
-    if (bytes.length === 0 && offset < highWatermark) await realClock.sleep(MEMORY_RETRY_MS)
+    const { bytes, aborted, highWatermark, limit } = await this.#track(() => this.#fetch(target, offset, bytesMax))
+    if (bytes.length === 0 && offset < limit) await realClock.sleep(MEMORY_RETRY_MS)
     const length = await this.#plausibleLength(target, bytes, offset)
-    return { highWatermark, ...batchesOf(bytes.subarray(0, length), offset, this.#crc32c, target.name) }
+    return { highWatermark, limit, ...batchesOf(bytes.subarray(0, length), offset, this.#crc32c, target.name, aborted) }
   }
 
   /** Has the shard check a batch whose base offset is in doubt. Rejects if the first batch is damaged. */
@@ -139,11 +162,12 @@ export class Reads {
     await Promise.allSettled(this.#inFlight)
   }
 
-  async #fetch({ route, name }: ReadTarget, offset: number, bytesMax: number): Promise<Fetched> {
+  async #fetch({ route, name, isolation }: ReadTarget, offset: number, bytesMax: number): Promise<Fetched> {
     const request = new FetchMessage()
     request.handle = route.handle
     request.fetchOffset = offset
     request.bytesMax = bytesMax
+    request.isolation = isolation
     request.currentLeaderEpoch = request.lastFetchedEpoch = NO_EPOCH
     const response = await this.#caller.request(route.shard, request, new FetchResponseMessage())
     if (response.error === ErrorCode.CorruptMessage) {
@@ -155,8 +179,16 @@ export class Reads {
     const { highWatermark, tableOffset, rows, byteLength } = response
     // The bytes get memory of their own, since the caller may keep them.
     const bytes = Buffer.allocUnsafeSlow(byteLength)
-    if (rows === 0) return { bytes, highWatermark }
+    const aborted: AbortedTransaction[] = []
+    const limit = isolation === TXN_COMMITTED ? response.lastStableOffset : highWatermark
+    const fetched = { bytes, aborted, highWatermark, limit }
+    if (rows === 0) return fetched
     const { arenas, holds } = this.#caller
+    if (response.hasAborted) {
+      forEachAborted(arenas[route.shard]!, tableOffset, rows, (producerId, firstOffset) => {
+        aborted.push({ producerId, firstOffset })
+      })
+    }
     try {
       await this.#copy(bytes, route.shard, tableOffset, rows)
     } catch (cause) {
@@ -164,7 +196,7 @@ export class Reads {
     } finally {
       releaseSlices(arenas, holds, route.shard, tableOffset, rows)
     }
-    return { bytes, highWatermark }
+    return fetched
   }
 
   async #copy(into: Buffer, shard: number, tableOffset: number, rows: number): Promise<void> {
@@ -186,12 +218,12 @@ export class Reads {
     }
   }
 
-  async #offsetFor({ route, name }: ReadTarget, timestamp: number): Promise<number> {
+  async #offsetFor({ route, name, isolation }: ReadTarget, timestamp: number): Promise<number> {
     const request = new OwnerCallMessage()
     request.handle = route.handle
     request.method = OFFSET_FOR.method
     request.example = OFFSET_FOR.argument
-    request.argument = { timestamp, currentLeaderEpoch: NO_EPOCH, isolation: HIGH_WATERMARK, timeoutMs: 0 }
+    request.argument = { timestamp, currentLeaderEpoch: NO_EPOCH, isolation, timeoutMs: 0 }
     const { result } = await this.#track(() =>
       this.#caller.request(route.shard, request, new OwnerResultMessage<OffsetResult>(OFFSET_FOR.result)),
     )

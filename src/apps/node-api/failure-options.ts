@@ -17,12 +17,16 @@ export interface FailureOptions {
    * 10 s.
    */
   readonly backoffMs?: number | ((attempts: number, error: unknown) => number) | undefined
-  /** This topic gets each record that is given up, with its error in the headers. It is created if it is missing. */
-  readonly deadLetterTopic?: string | undefined
+  /**
+   * This topic gets each record that is given up, with its error in the headers, and keeps it. It is created if it is
+   * missing. A worker's default is its group's, or else `dlq.GROUP`. With `null` a worker needs none, and a job that is
+   * given up is dropped unless the group has one.
+   */
+  readonly deadLetterTopic?: string | null | undefined
 }
 
 /** @internal */
-export const FAILURE_OPTIONS = { maxAttempts: null, backoffMs: null, deadLetterTopic: ['string'] } as const
+export const FAILURE_OPTIONS = { maxAttempts: null, backoffMs: null, deadLetterTopic: null } as const
 
 /** From a second on, the five deliveries of a job span 85 s, which outlasts the failover of a database. */
 const BACKOFF_FACTOR = 4
@@ -36,7 +40,8 @@ export function checkFailureOptions(options: FailureOptions, topics: readonly (s
   const { maxAttempts = Number.POSITIVE_INFINITY, backoffMs = 0, deadLetterTopic } = options
   if (maxAttempts !== Number.POSITIVE_INFINITY) checkWholeNumber('maxAttempts', maxAttempts, 1, Number.MAX_SAFE_INTEGER)
   if (typeof backoffMs !== 'function') checkWholeNumber('backoffMs', backoffMs, 0, TIMER_MS_MAX)
-  if (deadLetterTopic === undefined) return
+  if (deadLetterTopic === undefined || deadLetterTopic === null) return
+  if (typeof deadLetterTopic !== 'string') throw new TypeError('deadLetterTopic is the name of a topic, or null')
 
   const problem = validateTopicName(deadLetterTopic)
   if (problem !== null) throw new TypeError(`deadLetterTopic: ${problem}`)

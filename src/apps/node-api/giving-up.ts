@@ -1,22 +1,14 @@
 // A consumer's failure policy sets the backoff of a failing record, and then skips it or writes its dead letter.
 
-import {
-  DEAD_LETTER_HEADER,
-  DEAD_LETTERS_ENABLE,
-  USUAL_DEAD_LETTERS_PREFIX,
-} from '../../base/config/groups/dead-letter-topics.ts'
+import { DEAD_LETTER_HEADER } from '../../base/config/groups/dead-letter-topics.ts'
 import { backoffMsAfter } from '../../base/lib/backoff.ts'
 import type { FailurePolicy } from '../../client/consumer/handler-failures.ts'
-import { RecordTooLargeError } from '../../client/log/errors.ts'
-import { BACKOFF_MS, isTransient } from '../../client/routing/retries.ts'
-import type { Topics } from '../../client/routing/topic-leaders.ts'
+import { BACKOFF_MS } from '../../client/routing/retries.ts'
 import type { ConsumerContext } from './consumer.ts'
 import type { Delivered } from './delivered.ts'
 import { backoffOf, givesUpUndecodable } from './failure-options.ts'
 import { failureOf } from './failure-text.ts'
-import { LetterTopic } from './letter-topic.ts'
 import type { MemberSettings } from './member-options.ts'
-import type { Opening } from './opening.ts'
 import type { Reports } from './reports.ts'
 
 /** A share group has as many deliveries by default. */
@@ -45,9 +37,8 @@ export function failurePolicyOf(
   async function copy(name: string, record: Delivered, facts: Fact[]): Promise<void> {
     const where = `${record.topic}-${record.partition}: offset ${record.offset}`
     try {
-      const isCopied = await sendLetter(context, name, record, facts)
+      await sendLetter(context, name, record, facts)
       isStalled = false
-      if (!isCopied) reports.notify(`${where} is too large for ${name}, so its letter only names it`)
     } catch (cause) {
       const error = new Error(`its dead letter cannot be written to ${name}: ${failureOf(cause)}`, { cause })
       // The program's `onError` may ignore the errors of handlers, and this is none.
@@ -72,46 +63,11 @@ export function failurePolicyOf(
   }
 }
 
-/**
- * @internal Creates the dead-letter topic, and gives a notice if letters will not be safe there. That ends no consumer,
- * because its records may never fail.
- */
-export async function prepareDeadLetters(
-  name: string,
-  topics: Topics,
-  opening: Opening,
-  reports: Reports,
-): Promise<void> {
-  const letters = await LetterTopic.of(name, topics, opening)
-  try {
-    // Workers may share the topic. Apache Kafka before 4.4 does not know the config that they need.
-    const forWorkers = { config: [{ name: DEAD_LETTERS_ENABLE, value: 'true' }, ...letters.configs] }
-    if (name.startsWith(USUAL_DEAD_LETTERS_PREFIX))
-      await opening.createIfMissing(name, forWorkers).catch(() => undefined)
-    await opening.createIfMissing(name, { config: letters.configs })
-  } catch (error) {
-    if (isTransient(error)) throw error
-    return reports.notify(`the dead-letter topic ${name} is missing, and cannot be created: ${failureOf(error)}`)
-  }
-  await letters.check(reports)
-}
-
-/**
- * Resolves to false if the record does not fit into the topic. The letter then has only the facts, as a share group's
- * has.
- */
-async function sendLetter(context: ConsumerContext, name: string, record: Delivered, facts: Fact[]): Promise<boolean> {
+async function sendLetter(context: ConsumerContext, name: string, record: Delivered, facts: Fact[]): Promise<void> {
   const { key, value } = record
   const headers = record.headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER))
   const topic = await context.topic(name)
-  try {
-    await topic.send({ key, value, headers: [...headers, ...facts] })
-    return true
-  } catch (error) {
-    if (!(error instanceof RecordTooLargeError)) throw error
-  }
-  await topic.send({ value: null, headers: facts })
-  return false
+  await topic.send({ key, value, headers: [...headers, ...facts] })
 }
 
 /**

@@ -36,6 +36,11 @@ export interface MemberOptions extends FailureOptions {
    * time limit of the call of `close`.
    */
   readonly closeTimeoutMs?: number | undefined
+  /**
+   * Retention and compaction wait for the group, without a limit, until it is deleted. That is the default of a worker,
+   * and not of a consumer. With `false` the group needs no hold, and keeps one that it has.
+   */
+  readonly holdRetention?: boolean | undefined
   /** Decodes each value by the schema that it names. */
   readonly schema?: boolean | undefined
   /** Gets each error of a handler, which is a notice by default. If it throws, the consumer ends with that error. */
@@ -46,6 +51,7 @@ export interface MemberOptions extends FailureOptions {
 export interface MemberSettings extends MemberOptions {
   readonly concurrency: number
   readonly handlerTimeoutMs: number
+  readonly deadLetterTopic: string | undefined
   /** It is null if values stay bytes. */
   readonly decode: Decode | null
 }
@@ -59,6 +65,7 @@ const MEMBER_OPTIONS: OptionKinds = {
   concurrency: null,
   handlerTimeoutMs: null,
   closeTimeoutMs: null,
+  holdRetention: ['boolean'],
   schema: ['boolean'],
   json: ['boolean', 'function'],
   onError: ['function'],
@@ -75,7 +82,8 @@ export function memberSettings(
 ): MemberSettings {
   checkOptions(call, options, { ...MEMBER_OPTIONS, ...kinds })
   const { group, topics, onError, concurrency = 1, schema = false } = options
-  const { handlerTimeoutMs = HANDLER_TIMEOUT_MS, closeTimeoutMs, maxAttempts, backoffMs, deadLetterTopic } = options
+  const { handlerTimeoutMs = HANDLER_TIMEOUT_MS, closeTimeoutMs, maxAttempts, backoffMs } = options
+  const deadLetterTopic = options.deadLetterTopic ?? undefined
   if (typeof group !== 'string' || group === '') throw new TypeError(`${call}: group is the id of a group`)
   const isTopic = (each: unknown) => typeof each === 'string' || isRegExp(each)
   if (!Array.isArray(topics) || topics.length === 0 || !topics.every(isTopic)) {

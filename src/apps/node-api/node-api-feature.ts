@@ -5,6 +5,7 @@ import type { Client } from '../../client/client.ts'
 import type { FetchBudget } from '../../client/consumer/fetcher.ts'
 import type { EngineError } from '../../client/log/errors.ts'
 import type { Router } from '../../client/routing/router.ts'
+import type { GivenConfigs } from './opening.ts'
 import type { Schemas } from './schemas.ts'
 import type { Topic } from './topic.ts'
 import type { LogTopicOptions } from './topic-options.ts'
@@ -24,8 +25,12 @@ export interface NodeApiFeature {
 }
 
 export interface LogHost {
-  /** This is `log.topic`. */
-  topic(name: string, options: LogTopicOptions & Partial<JsonOptions>): Promise<Topic<unknown>>
+  /** This is `log.topic`. Only a topic that it creates gets `ofNewTopic`. */
+  topic(
+    name: string,
+    options: LogTopicOptions & Partial<JsonOptions>,
+    ofNewTopic?: GivenConfigs,
+  ): Promise<Topic<unknown>>
   /** An engine makes its own client for this. It throws once the log is closing. */
   client(): LogClient
 }

@@ -387,6 +387,18 @@ export interface HoldLimits {
   readonly ms: number
 }
 
+/** The groups that retention and compaction wait for. */
+export interface HoldSettings extends HoldLimits {
+  /** The topic names these groups, and the limits apply to them. */
+  readonly groups: readonly string[]
+  /** These groups name the topic in their own configs, and no limit applies to them. */
+  readonly unlimitedGroups: readonly string[]
+}
+
+export function hasHold({ groups, unlimitedGroups }: HoldSettings): boolean {
+  return groups.length + unlimitedGroups.length > 0
+}
+
 /** The parsed configs that a partition's log needs. Times and sizes beyond 2^53 mean "never", and become Infinity. */
 export interface TopicSettings {
   /** Compressed batches are decompressed and validated when they are appended. */
@@ -414,7 +426,7 @@ export interface TopicSettings {
   readonly minCompactionLagMs: number
   readonly minInSyncReplicas: number
   readonly retentionBytes: number
-  readonly retentionHold: HoldLimits & { readonly groups: readonly string[] }
+  readonly retentionHold: HoldSettings
   readonly retentionMs: number
   /** The parts of a record that need a registered schema id, or null if none does. */
   readonly schemaParts: readonly (typeof RECORD_PARTS)[number][] | null
@@ -489,6 +501,7 @@ export function topicSettings(
     retentionBytes: limit('retention.bytes'),
     retentionHold: {
       groups: [...new Set(listOf(text('millrace.retention.hold.groups')))],
+      unlimitedGroups: [],
       bytes: number('millrace.retention.hold.bytes'),
       ms: number('millrace.retention.hold.ms'),
     },

@@ -39,6 +39,8 @@ export interface Caller {
   readonly proof?: Proof
   /** Empty if the client names none. */
   readonly clientId: string
+  /** The client says that it is millrace's own. Only a group's coordinator is told. */
+  readonly isMillrace?: boolean
   /** As Kafka shows it: "/127.0.0.1". */
   readonly clientHost: string
   /** The listener that the client is connected to. A response names the addresses of the same listener. */

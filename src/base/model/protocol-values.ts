@@ -49,6 +49,7 @@ export const BROKER_DEFAULT = -1
 /** These operations of IncrementalAlterConfigs set a value, and delete it. */
 export const CONFIG_SET = 0
 export const CONFIG_DELETE = 1
+export const CONFIG_APPEND = 2
 
 /** DescribeConfigs says where each value comes from. These are the numbers of Kafka's `ConfigSource`. */
 export const DYNAMIC_TOPIC_CONFIG = 1

@@ -38,6 +38,11 @@ export interface NamedValue {
   readonly value: string
 }
 
+export interface ConfigEdit extends NamedValue {
+  /** Kafka's number for setting the value, or for adding it to a list. */
+  readonly configOperation: number
+}
+
 /** Resolves to a result for each resource, with only `keys`, or with all configs if that is null. */
 export async function configsOf(
   client: Pick<Client, 'request'>,
@@ -93,6 +98,10 @@ export function setConfigs(client: Client, resource: Resource, configs: readonly
     { set: configs.map((config) => withoutSecret(resource, config)) },
     validateOnly,
   )
+}
+
+export function editConfigs(client: Client, resource: Resource, edits: readonly ConfigEdit[], validateOnly = false) {
+  return alter(client, resource, [...edits], {}, validateOnly)
 }
 
 export function withoutSecret(resource: Resource, { name, value }: NamedValue): { name: string; value: string | null } {

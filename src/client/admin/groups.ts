@@ -1,5 +1,6 @@
 // Lists consumer groups, and describes one: its members, their assignments, its committed offsets and its lag.
 import { listOf } from '../../base/config/config-value.ts'
+import { HELD_TOPICS } from '../../base/config/groups/group-configs.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../base/model/ids.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
@@ -56,7 +57,7 @@ export interface GroupOffset extends TopicPartition {
   readonly lag: number | null
   /** The reason why the leader gave no offset. */
   readonly problem?: string
-  /** The topic's retention keeps the records that the group has not consumed (millrace.retention.hold.groups). */
+  /** The topic's retention keeps the records that the group has not consumed (a retention hold). */
   readonly isWaitedFor: boolean
   readonly member: GroupMember | null
   /**
@@ -214,7 +215,8 @@ async function topicsWithHold(client: Client, groupId: string, topics: ReadonlyS
     ['millrace.retention.hold.groups'],
   )
   const held = results.filter(({ configs }) => configs.some(({ value }) => listOf(value ?? '').includes(groupId)))
-  return new Set(held.map(({ resourceName }) => resourceName))
+  const [ofGroup] = topics.size === 0 ? [] : await optionalConfigsOf(client, [{ group: groupId }], [HELD_TOPICS])
+  return new Set([...held.map(({ resourceName }) => resourceName), ...listOf(ofGroup?.configs[0]?.value ?? '')])
 }
 
 /** A group of any kind. Where the coordinator assigns, `protocol` is the assignor. */

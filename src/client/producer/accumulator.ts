@@ -46,8 +46,6 @@ export class Accumulator {
   /** The records that have got their result. */
   acknowledgedCount = 0
   failedCount = 0
-  /** These get the first offset of all records that are acknowledged together. */
-  readonly watchers: ((target: AppendTarget, offset: number) => void)[] = []
   /** The topics with failures that only a flush or the closing can report. */
   readonly #failedLogs = new Set<AppendLog>()
   /** The records of all batches that were ever closed. */
@@ -163,7 +161,6 @@ export class Accumulator {
     if (typeof result === 'number') {
       target.acknowledgedOffset = Math.max(target.acknowledgedOffset, result + count)
       this.acknowledgedCount += count
-      for (const watcher of this.watchers) watcher(target, result)
     } else this.#onFailed(batch, result, count)
     batch.settledCount += count
     const isWhole = batch.settledCount === batch.recordCount

@@ -1,10 +1,13 @@
 // A member of a share group (KIP-932): its heartbeats bring its assignment, which it shares with other members.
+//
+// A leader serves any member of the group, whatever is assigned to it. So this one also reads the partitions of the
+// others, and no job waits for a busy or a dead member while it is idle.
 import { randomBytes } from 'node:crypto'
 import { isSameValue } from '../../base/lib/same-value.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { JOINING_EPOCH, LEAVING_EPOCH } from '../../base/model/protocol-values.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
-import { shareGroupHeartbeatApi, type TopicPartitions } from '../../base/wire/generated/76-share-group-heartbeat.ts'
+import { shareGroupHeartbeatApi } from '../../base/wire/generated/76-share-group-heartbeat.ts'
 import { type ShareOffset, shareOffsetsOf } from '../admin/share-groups.ts'
 import { throwIfError } from '../client.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
@@ -18,7 +21,8 @@ const UNASSIGNED_MS = 250
 export class ShareMember {
   readonly groupId: string
   readonly memberId = randomUuid(randomBytes)
-  assignment: readonly TopicPartitions[] = []
+  /** By topic id, the partitions of which the group has a state. Only those can be fetched. */
+  readonly #partitions = new Map<string, Set<number>>()
   readonly #topics: Topics
   /** The names that the coordinator was last told. */
   #subscribed: readonly string[] = []
@@ -33,6 +37,10 @@ export class ShareMember {
     this.#coordinator = new CoordinatorConnection(groupId, router)
   }
 
+  partitionsOf(topicId: string): Iterable<number> {
+    return this.#partitions.get(topicId) ?? []
+  }
+
   /** Resolves to the time until the next heartbeat. */
   async heartbeat(): Promise<number> {
     const names = [...this.#topics.keys()]
@@ -44,9 +52,26 @@ export class ShareMember {
     const response = await this.#send(this.#epoch, topics)
     this.#epoch = response?.memberEpoch ?? JOINING_EPOCH
     this.#isInDoubt = response === null
-    this.assignment = response?.assignment?.topicPartitions ?? this.assignment
-    const intervalMs = response?.heartbeatIntervalMs ?? 0
-    return this.assignment.length === 0 ? Math.min(intervalMs, UNASSIGNED_MS) : intervalMs
+    // The group may be deleted while it lacks this member.
+    if (response === null) {
+      this.#partitions.clear()
+      return 0
+    }
+    for (const { topicId, partitions } of response.assignment?.topicPartitions ?? []) this.#add(topicId, partitions)
+    if (this.#partitions.size === 0) return Math.min(response.heartbeatIntervalMs, UNASSIGNED_MS)
+    await this.#findOtherPartitions()
+    return response.heartbeatIntervalMs
+  }
+
+  async #findOtherPartitions(): Promise<void> {
+    const topics = [...this.#topics.values()]
+    if (topics.every(({ topicId, partitionCount }) => (this.#partitions.get(topicId)?.size ?? 0) >= partitionCount))
+      return
+    for (const { topicId, partition } of await this.offsets()) this.#add(topicId, [partition])
+  }
+
+  #add(topicId: string, partitions: readonly number[]): void {
+    for (const partition of partitions) this.#partitions.getOrInsert(topicId, new Set()).add(partition)
   }
 
   async leave(): Promise<void> {

@@ -107,6 +107,7 @@ export const NOTICE_CAUSES = [
   'limit',
   'reading',
   'state',
+  'held',
   'short_retention',
   'lost',
   'overtaken',

@@ -92,6 +92,7 @@ export class ShardRequests implements ColdRequests {
 
   #context({ apiKey, apiVersion, caller, connection, call }: ColdRequest): ShardContext {
     const { settings, clusterId, nodeId } = this.#data
+    const isMillrace = connection.clientSoftware.startsWith(OWN_SOFTWARE)
     return {
       apiVersion,
       caller,
@@ -108,7 +109,7 @@ export class ShardRequests implements ColdRequests {
       requestPolicies: this.#shard.features.requestPolicies,
       onTopicNamed: (topicId, wantsHangUp) => {
         // The commands of millrace do not reconnect, so its client is hung up on only where it asks for that.
-        if (wantsHangUp || !connection.clientSoftware.startsWith(OWN_SOFTWARE)) connection.use.addTopic(topicId)
+        if (wantsHangUp || !isMillrace) connection.use.addTopic(topicId)
       },
       hangUp: () => (call.mustClose = true),
       isShown: (brokerId) => this.#shard.shownBrokers.has(brokerId),
@@ -130,7 +131,12 @@ export class ShardRequests implements ColdRequests {
         return body.length === 0 ? null : responseOf(codec, body)
       },
       takeProducerId: () => this.#shard.takeProducerId(),
-      groups: this.#shard.coordination.requests.callsOf(OFFSETS_TOPIC, caller, apiVersion, call),
+      groups: this.#shard.coordination.requests.callsOf(
+        OFFSETS_TOPIC,
+        isMillrace ? { ...caller, isMillrace } : caller,
+        apiVersion,
+        call,
+      ),
       transactions: this.#shard.coordination.requests.callsOf(TRANSACTIONS_TOPIC, caller, apiVersion, call),
       shareCoordinators: this.#shard.coordination.requests.callsOf(SHARE_STATE_TOPIC, caller, apiVersion, call),
     }

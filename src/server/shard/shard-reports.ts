@@ -90,7 +90,8 @@ export class ShardReports {
   }
 
   get queueNotices(): QueueNotice[] {
-    return this.#options.shareGroups.built?.shares.notices.report() ?? []
+    const { shareGroups, logs } = this.#options
+    return [...(shareGroups.built?.shares.notices.report() ?? []), ...logs.upkeep.holdNotices()]
   }
 
   damage(isComplete = false): DamageReport {

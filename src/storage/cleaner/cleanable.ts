@@ -26,11 +26,11 @@ export interface Cleanable {
   readonly drop?: KeyDrop
 }
 
-/** Returns null if nothing can be cleaned at `timeMs`. */
-export function cleanable(log: PartitionLog, timeMs: number): Cleanable | null {
+/** Returns null if nothing can be cleaned at `timeMs`. The records from `keptOffset` on are uncleanable too. */
+export function cleanable(log: PartitionLog, timeMs: number, keptOffset = Number.POSITIVE_INFINITY): Cleanable | null {
   const dirtyOffset = firstDirtyOffset(log)
   if (log.active.baseOffset <= dirtyOffset) return null
-  const endOffset = firstUncleanableOffset(log, dirtyOffset, timeMs)
+  const endOffset = firstUncleanableOffset(log, dirtyOffset, timeMs, keptOffset)
   if (endOffset <= dirtyOffset) return null
   let bytes = 0
   let dirtyBytes = 0
@@ -79,10 +79,10 @@ function cleanableLimit({ tier, config, lastStableOffset, localStartOffset }: Pa
   return Math.min(lastStableOffset, Math.max(tier.endOffset, localStartOffset))
 }
 
-function firstUncleanableOffset(log: PartitionLog, dirtyOffset: number, timeMs: number): number {
+function firstUncleanableOffset(log: PartitionLog, dirtyOffset: number, timeMs: number, keptOffset: number): number {
   const { minCompactionLagMs } = log.config
   const { segments } = log
-  const limit = cleanableLimit(log)
+  const limit = Math.min(cleanableLimit(log), Math.max(keptOffset, log.localStartOffset))
   let last = log.active.baseOffset <= limit ? log.active : log.segmentOf(limit)
   if (minCompactionLagMs > 0) {
     const isYoung = ({ largestTimestamp }: Segment) => largestTimestamp > timeMs - minCompactionLagMs

@@ -1,5 +1,7 @@
-// Keeps records of a log for groups that have not read them yet (`millrace.retention.hold.groups`), within limits.
-// Pure.
+// Keeps records of a log for groups that have not read them yet. Pure.
+//
+// A group that names the topic in its `millrace.retention.hold.topics` keeps every record from its offset on, without a
+// limit. The rest of this comment is about the groups that the topic names in `millrace.retention.hold.groups`.
 //
 // From the slowest group's committed offset on, two kinds of data are held: segments that retention would delete, and
 // tombstones and transaction markers that compaction would drop. Older values of a key are not held: compaction
@@ -8,11 +10,11 @@
 // Each kind is limited separately, in bytes and in the time since it was due for removal. Beyond a limit, records are
 // removed unread: the oldest segments first, but the newest tombstones first, because a compaction pass reaches the
 // oldest first.
-import type { HoldLimits } from '../../base/config/topic-configs.ts'
+import type { HoldLimits, HoldSettings } from '../../base/config/topic-configs.ts'
 import type { Retained } from './tier-state.ts'
 
 interface HeldLog {
-  readonly config: { readonly retentionHold: HoldLimits }
+  readonly config: { readonly retentionHold: HoldSettings }
   readonly retained: readonly Retained[]
   readonly logStartOffset: number
   readonly endOffset: number
@@ -50,7 +52,11 @@ export class RetentionHold {
   readonly #log: HeldLog
   readonly #segments = new Held()
   readonly #tombstones = new Held()
-  #readOffset = 0
+  #limitedOffset = 0
+  /** The offsets of the groups without a limit, as far as their coordinators have told. */
+  #unlimitedOffsets: ReadonlyMap<string, number> = new Map()
+  /** Retention would have deleted this much, but for the groups without a limit. */
+  unlimitedBytes = 0
   #isAlarmed = false
 
   constructor(log: HeldLog) {
@@ -59,16 +65,42 @@ export class RetentionHold {
 
   /** The committed offset of the slowest group; 0 while it has none, or it is unknown. */
   get readOffset(): number {
-    return this.#readOffset
+    return Math.min(this.#limitedReadOffset, this.keptOffset)
   }
 
-  onCommitted(readOffset: number): void {
-    this.#readOffset = readOffset
-    this.#tombstones.release(readOffset)
+  /** No record from this offset on is deleted or compacted away. It is Infinity if only limited groups hold the log. */
+  get keptOffset(): number {
+    let offset = Number.POSITIVE_INFINITY
+    for (const group of this.#log.config.retentionHold.unlimitedGroups) offset = Math.min(offset, this.#offsetOf(group))
+    return offset
+  }
+
+  /** The group without a limit that holds the most. */
+  get slowestGroup(): string | undefined {
+    const { keptOffset } = this
+    return this.#log.config.retentionHold.unlimitedGroups.find((group) => this.#offsetOf(group) === keptOffset)
+  }
+
+  get #limitedReadOffset(): number {
+    return this.#log.config.retentionHold.groups.length > 0 ? this.#limitedOffset : Number.POSITIVE_INFINITY
+  }
+
+  #offsetOf(unlimitedGroup: string): number {
+    return this.#unlimitedOffsets.get(unlimitedGroup) ?? 0
+  }
+
+  onCommitted(limitedOffset: number): void {
+    this.#limitedOffset = limitedOffset
+    this.#tombstones.release(limitedOffset)
+  }
+
+  /** A group that has no offset in the log has Infinity. One that is missing holds all. */
+  onUnlimitedOffsets(offsets: ReadonlyMap<string, number>): void {
+    this.#unlimitedOffsets = offsets
   }
 
   get bytes(): number {
-    return this.#segments.bytes + this.#tombstones.bytes
+    return this.#segments.bytes + this.#tombstones.bytes + this.unlimitedBytes
   }
 
   /** The used share of the nearest limit. Above 1, records are removed unread. */
@@ -85,13 +117,18 @@ export class RetentionHold {
     return this.#isAlarmed && !wasAlarmed
   }
 
-  /** Retention would delete the `expired` oldest segments. Returns how many may be deleted, and their unread bytes. */
-  release(expired: number, nowMs: number): { count: number; unreadBytes: number } {
+  /** Retention would delete the `due` oldest segments. Returns how many may be deleted, and their unread bytes. */
+  release(due: number, nowMs: number): { count: number; unreadBytes: number } {
     const { retained: segments, logStartOffset, endOffset, config } = this.#log
     const limits = config.retentionHold
     const endOf = (index: number): number => segments[index + 1]?.baseOffset ?? endOffset
+    const keptOffset = Math.max(this.keptOffset, logStartOffset)
+    let expired = due
+    this.unlimitedBytes = 0
+    while (expired > 0 && endOf(expired - 1) > keptOffset) this.unlimitedBytes += segments[--expired]!.appendedBytes
+
     let count = 0
-    while (count < expired && endOf(count) <= Math.max(this.#readOffset, logStartOffset)) count++
+    while (count < expired && endOf(count) <= Math.max(this.#limitedReadOffset, logStartOffset)) count++
     let heldBytes = 0
     for (let i = count; i < expired; i++) heldBytes += segments[i]!.appendedBytes
     if (count < expired) this.#segments.hold(endOf(expired - 1), limits, nowMs)
@@ -109,7 +146,7 @@ export class RetentionHold {
   tombstoneLimits(nowMs: number): TombstoneLimits {
     const { retentionHold } = this.#log.config
     const overdueOffset = this.#tombstones.overdueOffset(retentionHold, nowMs)
-    return { readOffset: this.#readOffset, overdueOffset, bytes: retentionHold.bytes }
+    return { readOffset: this.#limitedReadOffset, overdueOffset, bytes: retentionHold.bytes }
   }
 
   onCleaned({ heldBytes, heldStartOffset, heldEndOffset }: TombstoneReport, nowMs: number): void {

@@ -6,13 +6,19 @@
 // recovery/sleeping-logs.ts.
 
 import type { Settings } from '../../base/config/settings.ts'
-import { type BrokerSettingLookup, type TopicSettings, topicSettings } from '../../base/config/topic-configs.ts'
+import {
+  type BrokerSettingLookup,
+  hasHold,
+  type TopicSettings,
+  topicSettings,
+} from '../../base/config/topic-configs.ts'
 import type { Disk } from '../../base/lib/env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { InternTable } from '../../base/wire/intern.ts'
-import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
+import { RESOURCE_BROKER, RESOURCE_GROUP, RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
+import { HoldingGroups } from '../../cluster/metadata/holding-groups.ts'
 import type { ImageView } from '../../cluster/metadata/image.ts'
 import type { ImageListener } from '../../cluster/metadata/listener.ts'
 import { serverPropertyOf } from '../../cluster/metadata/topic-defaults.ts'
@@ -94,6 +100,8 @@ export class LogManager implements ImageListener {
   readonly #rules = new Map<string, TopicRules>()
   /** The settings of topics without overrides; null until one needs them. */
   #defaults: TopicSettings | null = null
+  /** It is built with the first rules, when the image has begun. */
+  #holdingGroups: HoldingGroups | null = null
   /** The partitions that recovery has found and metadata does not have, by topic id. */
   readonly #unknown = new Map<Uuid, Set<number>>()
   #isLost = false
@@ -265,7 +273,12 @@ export class LogManager implements ImageListener {
 
   configsChanged(resourceType: number, resourceName: string): void {
     if (resourceType === RESOURCE_TOPIC) this.reconfigure(resourceName)
-    else if (resourceType === RESOURCE_BROKER && (resourceName === '' || resourceName === `${this.#options.nodeId}`)) {
+    else if (resourceType === RESOURCE_GROUP) {
+      for (const topic of this.#holdingGroups?.update(resourceName) ?? []) this.reconfigure(topic)
+    } else if (
+      resourceType === RESOURCE_BROKER &&
+      (resourceName === '' || resourceName === `${this.#options.nodeId}`)
+    ) {
       this.#defaults = null
       for (const { name } of this.#options.image.topics.all()) this.reconfigure(name)
     }
@@ -408,11 +421,14 @@ export class LogManager implements ImageListener {
   #readRules(topic: string): TopicRules {
     const overrides = this.#options.image.configs.ofTopic(topic)
     this.#defaults ??= topicSettings(undefined, this.server)
-    const config = overrides === undefined ? this.#defaults : topicSettings(overrides, this.server)
+    let config = overrides === undefined ? this.#defaults : topicSettings(overrides, this.server)
     if (isInternalTopic(topic)) {
       const retentionHold = { ...config.retentionHold, groups: [] }
       return { config: { ...config, durable: true, retentionHold }, policies: NO_POLICIES }
     }
+    this.#holdingGroups ??= new HoldingGroups(this.#options.image.configs)
+    const unlimitedGroups = this.#holdingGroups.of(topic)
+    if (unlimitedGroups.length > 0) config = { ...config, retentionHold: { ...config.retentionHold, unlimitedGroups } }
     const policies = this.#options.policiesOf?.(topic, config) ?? NO_POLICIES
     if (policies.length === 0) return { config, policies: NO_POLICIES }
     return { config: Object.assign({ ...config }, ...policies.map(({ settings }) => settings)), policies }
@@ -511,7 +527,7 @@ export class LogManager implements ImageListener {
       this.#tiered.add(log)
       this.#options.onTiered()
     }
-    const isHeld = log.config.retentionHold.groups.length > 0
+    const isHeld = hasHold(log.config.retentionHold)
     log.holdForGroups(isHeld)
     if (isHeld) this.#held.add(log)
     else this.#held.delete(log)

@@ -13,6 +13,7 @@ import type { Log } from '../../base/observe/log.ts'
 import { cleanerSettings, followCleanerSettings } from '../../cluster/metadata/cleaner-settings.ts'
 import type { ImageView } from '../../cluster/metadata/image.ts'
 import type { CoordinatorCalls } from '../../groups/coordinator/coordinator-calls.ts'
+import type { QueueNotice } from '../../groups/share/contract.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { OffsetChange } from '../shard-storage/disk/offset-checkpoint.ts'
 import type { LogManager } from '../shard-storage/log-manager.ts'
@@ -176,6 +177,10 @@ export class Upkeep {
   /** The data that retention holds for slow groups. */
   heldForGroups(nowMs: number): HeldState {
     return this.#retentionHolds.state(nowMs)
+  }
+
+  holdNotices(): QueueNotice[] {
+    return this.#retentionHolds.notices()
   }
 
   get cleaning(): CleaningState {

@@ -208,15 +208,20 @@ test('a worker with a pattern gets the first jobs of a later topic', async () =>
   await expect.poll(() => worker.stats().handled).toBe(10)
 })
 
-test('a worker that brings a new topic into a running group gets the jobs since its call, and no older one', async () => {
+test('a worker that brings a new topic into a running group gets all its jobs, or with from: end those since its call', async () => {
   const { log, name, member } = await fresh()
   await log.work(member, () => {}).ready()
   const added = await log.topic(`${name}-added`, { partitions: 1 })
   await added.send({ value: 'old', timestamp: Date.now() - 1000 })
   const seen: string[] = []
-  log.work({ group: name, topics: [name, added.name] }, ({ value }) => seen.push(`${value}`))
+  log.work({ group: name, topics: [name, added.name], from: 'end' }, ({ value }) => seen.push(`${value}`))
   await added.send({ value: 'new' })
   await expect.poll(() => seen).toEqual(['new'])
+
+  const third = await log.topic(`${name}-third`, { partitions: 1 })
+  await third.send({ value: 'waiting', timestamp: Date.now() - 1000 })
+  log.work({ group: name, topics: [third.name] }, ({ value }) => seen.push(`${value}`))
+  await expect.poll(() => seen).toEqual(['new', 'waiting'])
 })
 
 test.each(['thrown', 'released'])('a job that waits after it was %s does not stop the jobs behind it', async (how) => {
@@ -245,7 +250,7 @@ test('the time limit of close aborts a handler, says so, and uses up no delivery
   await expect.poll(() => deliveries).toEqual([1])
 })
 
-test('a record that is too large for the dead-letter topic gets a letter without its copy', async () => {
+test('a record that is too large for the dead-letter topic waits until that has room for its value', async () => {
   const { log, name, topic, member } = await fresh()
   const letters = await log.topic(`${name}.dead`, { partitions: 1, config: { 'max.message.bytes': 2000 } })
   await topic.send({ value: 'x'.repeat(5000) })
@@ -253,8 +258,11 @@ test('a record that is too large for the dead-letter topic gets a letter without
     throw new Error('it is malformed')
   })
   consumer.on('givenUp', () => Promise.reject(new Error('a listener fails too')))
+  await expect.poll(() => consumer.stats().failed).toBeGreaterThan(1)
+  expect(await valuesIn(letters)).toEqual([])
+  await log.admin.setConfig({ topic: letters.name }, { 'max.message.bytes': 10_000 })
   await once(consumer, 'givenUp')
-  expect(await valuesIn(letters)).toEqual(['null'])
+  expect(await valuesIn(letters)).toEqual(['x'.repeat(5000)])
 })
 
 test('paused partitions that fill the memory do not stop another one', async () => {

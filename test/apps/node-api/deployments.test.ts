@@ -97,7 +97,7 @@ describe.concurrent("a worker's options", () => {
     expect(await log.admin.describeConfig({ group: 'patient' })).toMatchObject({ 'millrace.share.attempts.max': '0' })
   })
 
-  test('say where it begins, or a notice counts what it skips', async ({ expect }) => {
+  test('say where it begins, which by default is the first job', async ({ expect }) => {
     const { topic, member } = await fresh('begun', 0)
     await topic.appendMany(
       0,
@@ -110,11 +110,11 @@ describe.concurrent("a worker's options", () => {
     )
     await Promise.all(workers.map((worker) => worker.ready()))
     await topic.send({ value: 'last' })
-    await expect.poll(() => seen).toEqual([[4], [4], upTo(5), [2, 3, 4]])
+    await expect.poll(() => seen).toEqual([upTo(5), [4], upTo(5), [2, 3, 4]])
     await Promise.all(workers.map((worker) => worker.close()))
-    expect(notices.filter((text) => text.includes('begun'))).toEqual(
-      [/^group begun0: .* skips up to 4 jobs/].map((pattern) => expect.stringMatching(pattern)),
-    )
+    expect(notices.filter((text) => text.includes('begun'))).toEqual([])
+    const later = { ...member, group: 'begun-later', from: { time: Date.now() + HOUR_MS } }
+    await expect(log.work(later, () => {}).closed).rejects.toThrow('cannot begin at a time in the future')
     const overruled = { ...member, from: 'end', config: { 'share.auto.offset.reset': 'earliest' } } as const
     await expect(log.work(overruled, () => {}).closed).rejects.toThrow('would overrule from')
   })
@@ -190,16 +190,17 @@ describe.concurrent('a dead letter', () => {
     },
   )
 
-  test('that loses its value or expires early is a notice of the worker and of the broker', async ({ expect }) => {
+  test('that does not fit waits with a notice, and an operator's short retention stays', async ({ expect }) => {
     const { topic, member } = await fresh('cramped', 0)
     const config = { 'errors.deadletterqueue.group.enable': true, 'max.message.bytes': 5000, 'retention.ms': HOUR_MS }
     await log.topic('dlq.cramped', { config })
     await topic.send({ value: Buffer.alloc(6000) })
     const worker = log.work({ ...member, deadLetterTopic: 'dlq.cramped' }, ({ reject }) => reject())
-    await expect
-      .poll(() => noticesOf('cramped'))
-      .toEqual([/raise its retention.ms/, /offset 0 may be too large/].map((pattern) => expect.stringMatching(pattern)))
-    await expect.poll(() => described('cramped')).toMatch(/has no copy of its record.*raise its retention.ms/s)
+    await expect.poll(() => described('cramped')).toMatch(/offset 0 exceeds the topic's max.message.bytes/)
+    expect(await worker.lag()).toMatchObject([{ lag: 1 }])
+    await log.admin.setConfig({ topic: 'dlq.cramped' }, { 'max.message.bytes': 10_000 })
+    await expect.poll(() => worker.lag()).toMatchObject([{ lag: 0 }])
+    expect(await described('cramped')).toMatch(/raise its retention.ms/)
     await worker.close()
   })
 

@@ -34,13 +34,12 @@ test('an open topic follows its configs', async () => {
   expect(await topic.send(record)).toMatchObject({ offset: 0 })
 })
 
-test('an engine on a disk says once that it keeps one copy, and refuses the calls that it cannot serve', async () => {
+test('an engine on a disk refuses more than one copy, and the calls that it cannot serve', async () => {
   const dir = temporaryDirectory('engine-admin')
-  const notices: string[] = []
-  const own = await Engine.open({ dir, shards: 0, onNotice: (message) => notices.push(message) })
-  await own.admin.createTopic('orders', { replicas: 3 })
-  await own.topic('orders', { replicas: 3 })
-  expect(notices).toEqual(['orders has one copy, not 3: an engine does not replicate'])
+  const own = await Engine.open({ dir, shards: 0 })
+  await expect(own.admin.createTopic('orders', { replicas: 3 })).rejects.toThrow('an engine keeps one copy')
+  await expect(own.topic('orders', { replicas: 3 })).rejects.toThrow('an engine keeps one copy')
+  expect(own.topics()).toEqual([])
   // @ts-expect-error The type lacks the call.
   await expect(own.admin.growTopicInOrder('orders', { times: 2 })).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
   await own.close()

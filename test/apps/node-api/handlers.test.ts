@@ -72,14 +72,13 @@ test('a dead letter that cannot be written is a notice, although onError ignores
   const { member } = await fresh('stalled', 0)
   await (await log.topic('stalled')).send({ value: 'no key' })
   await log.topic('stalled.dead', { partitions: 1, config: { 'cleanup.policy': 'compact' } })
+  const compacted = log.consume({ ...member, deadLetterTopic: 'stalled.dead' }, () => {})
+  await expect(compacted.closed).rejects.toThrow('it has cleanup.policy=compact, not delete')
+  await log.admin.setConfig({ topic: 'stalled.dead' }, { 'cleanup.policy': 'delete', 'max.message.bytes': 100 })
   const consumer = log.consume({ ...member, deadLetterTopic: 'stalled.dead' }, ({ reject }) => reject())
   await expect
     .poll(() => notices.filter((notice) => notice.includes('stalled.dead')))
-    .toEqual(
-      [/is compacted/, /offset 0 waits, because its dead letter cannot be written/].map((pattern) =>
-        expect.stringMatching(pattern),
-      ),
-    )
+    .toEqual([expect.stringMatching(/offset 0 waits, because its dead letter cannot be written/)])
   await consumer.close()
   expect(await committedOf('stalled')).toBe(0)
 })
@@ -104,14 +103,6 @@ test('a worker keeps a delay that its group ignores', async () => {
   const worker = log.work({ ...member, config }, ({ value }) => seen.push(`${value}`, Date.now() >= sentMs + 2000))
   await expect.poll(() => seen).toEqual(['soon', true])
   await worker.close()
-})
-
-test('a delay that outlasts the retention fails, and is not even sent once that is known', async () => {
-  const topic = await log.topic('brief', { partitions: 1, config: { 'retention.ms': 60_000 } })
-  const send = () => topic.send({ value: 'a' }, { delayMs: 61_000 })
-  await expect(send()).rejects.toMatchObject({ message: expect.stringContaining('retention.ms'), mayBeWritten: true })
-  await expect(send()).rejects.toMatchObject({ code: 'ERR_APPEND_REFUSED', mayBeWritten: false })
-  expect(await topic.send({ value: 'b' }, { delayMs: 1000 })).toMatchObject({ offset: 1 })
 })
 
 test('a close that aborts a handler after the default time says so', async () => {

@@ -66,16 +66,6 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       await next.close()
     })
 
-    test('a job that is sent after the call of work may have an earlier timestamp', async ({ expect }) => {
-      const { log, topic, member } = await fresh()
-      await topic.send({ value: 'before', timestamp: Date.now() - 5000 })
-      const seen: string[] = []
-      const worker = log.work(member, ({ value }) => seen.push(`${value}`))
-      await topic.send({ value: 'after', timestamp: Date.now() - 10_000 })
-      await expect.poll(() => seen).toEqual(['after'])
-      await worker.close()
-    })
-
     test('seek goes back and forth, and the next member resumes there', async ({ expect }) => {
       const { log, name, topic, member } = await fresh()
       await fill(topic, 10)
@@ -208,11 +198,11 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
   })
 
   describe.concurrent('a worker', () => {
-    test('gets the jobs that are sent after the call, and no earlier one', async ({ expect }) => {
+    test('with from: end gets the jobs that are sent after the call, and no earlier one', async ({ expect }) => {
       const { log, topic, member } = await fresh()
       await topic.send({ value: 'before', timestamp: Date.now() - 1000 })
       const seen: string[] = []
-      const worker = log.work(member, ({ value }) => seen.push(`${value}`))
+      const worker = log.work({ ...member, from: 'end' }, ({ value }) => seen.push(`${value}`))
       await topic.send({ value: 'after' })
       await expect.poll(() => seen).toEqual(['after'])
       await worker.close()

@@ -68,6 +68,10 @@ export class Bench {
   jumpMs = 0
   /** It sends the requests. */
   principal = 'User:ANONYMOUS'
+  /** The requests come from millrace's own client. */
+  isMillrace = false
+  /** Each takes a leader's log start offset. */
+  readonly logStartCalls: ((offset: number) => void)[] = []
   readonly log: LoggedRecord[] = []
   readonly topicIds = new Map([['orders', ORDERS]])
   readonly partitionCounts = new Map<string, number>()
@@ -109,6 +113,7 @@ export class Bench {
       memory: this.memory.part(),
       newMemberId,
       trustedMs: () => this.#wallMs - this.jumpMs,
+      findLogStart: (_topic, _partition, onResult) => this.logStartCalls.push(onResult),
     })
     const machine = this.#machine
     for (const { key, value, transaction } of this.log) {
@@ -128,7 +133,7 @@ export class Bench {
       token,
       apiKey,
       apiVersion,
-      caller: { ...callerNamed('client', '/10.0.0.1'), principal: this.principal },
+      caller: { ...callerNamed('client', '/10.0.0.1'), principal: this.principal, isMillrace: this.isMillrace },
       request,
     })
     return token

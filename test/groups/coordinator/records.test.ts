@@ -12,6 +12,7 @@ const VALUE = {
   metadata: 'm',
   commitTimestampMs: 1_000_000,
   expireTimestampMs: -1,
+  isOfKafkaClient: true,
   topicId: ORDERS,
 }
 const OFFSET = { topic: 'orders', partition: 0, value: VALUE }

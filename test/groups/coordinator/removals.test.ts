@@ -181,3 +181,18 @@ test('groups are filtered by state and type, ignoring case', () => {
     groupType: 'classic',
   })
 })
+
+test('an offset of millrace’s own client stays until retention has passed it, also after a load', () => {
+  const bench = new Bench()
+  bench.isMillrace = true
+  bench.commit({ 0: 7 })
+  bench.restart()
+  const checkWith = (logStartOffset: number) => {
+    for (const onResult of bench.logStartCalls.splice(0)) onResult(logStartOffset)
+    bench.pass(10_000)
+    return bench.committed(0)
+  }
+  bench.pass(1_000_000)
+  // The leader is silent at first.
+  expect([-1, 0, 7, 8].map(checkWith)).toEqual([7, 7, 7, -1])
+})

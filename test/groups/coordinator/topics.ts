@@ -57,5 +57,5 @@ export function surroundings(ids: ReadonlyMap<string, string>, counts: ReadonlyM
     },
     mayDescribe: ({ principal }, name) => principal === 'User:admin' || !name.includes('secret'),
   }
-  return { topics, pace: new HeartbeatPace() }
+  return { topics, pace: new HeartbeatPace(), findLogStart: () => undefined }
 }

@@ -24,7 +24,7 @@ async function forecast(lag: number, recordsPerSecond: number, configs: object, 
   }
   const retention = {
     cleanupPolicy: { delete: true, compact: false },
-    retentionHold: { groups: [], bytes: 0, ms: 0 },
+    retentionHold: { groups: [], unlimitedGroups: [], bytes: 0, ms: 0 },
     retentionMs: NEVER,
     retentionBytes: NEVER,
     ...configs,
@@ -52,7 +52,13 @@ test.each([
   ['has no lag', 0, 0, { retentionMs: 1 }],
   ['keeps up', 500, 98, { retentionMs: 600_000, retentionBytes: 60e6 }],
   ['catches up', 20_000, 300, { retentionMs: 600_000 }],
-  ['has a retention hold', 50_000, 0, { retentionMs: 600_000, retentionHold: { groups: ['g'] } }],
+  ['has a retention hold', 50_000, 0, { retentionMs: 600_000, retentionHold: { groups: ['g'], unlimitedGroups: [] } }],
+  [
+    'holds the topic itself',
+    50_000,
+    0,
+    { retentionMs: 600_000, retentionHold: { groups: [], unlimitedGroups: ['g'] } },
+  ],
   ['reads a compacted topic', 50_000, 0, { retentionMs: 600_000, cleanupPolicy: { delete: false } }],
 ])('a group that %s loses nothing, which takes few look-ups', async (_, lag, pace, configs) => {
   const { seconds, lookUps } = await forecast(lag, pace, configs)

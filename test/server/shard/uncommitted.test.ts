@@ -173,6 +173,7 @@ test('a coordinator knows what other replicas lack, though consumers do not get 
     metadata: '',
     commitTimestampMs: 0,
     expireTimestampMs: -1,
+    isOfKafkaClient: true,
     topicId: uuid(1),
   }
   const { key, value: written } = offsetRecord('shop', { topic: 'journaled', partition: 0, value })

@@ -86,6 +86,7 @@ export class Coordinator {
       },
       topics: { ...unused.topics, ...seen },
       pace: unused.pace,
+      findLogStart: unused.findLogStart,
       memory: new CoordinatorMemory(1 << 30),
       newMemberId,
     })

@@ -91,6 +91,7 @@ export class Coordinator {
       },
       memory: new CoordinatorMemory(1 << 30),
       partitionCountOf: () => 1,
+      leaderEpochOf: () => 0,
       logEndOffset: () => log.length,
     })
     this.#machine = machine

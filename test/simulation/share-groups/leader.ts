@@ -116,18 +116,22 @@ export class Leader {
 
   #load(): void {
     const { stage, coordinator } = this.#world
-    coordinator.request(readState, { partition: 0, leaderEpoch: this.epoch, fromOffset: -1 }, (result) => {
-      const { startOffset, stateBatches } = result
-      const state = {
-        startOffset,
-        batches: new StateBatches().merge(stateBatches, startOffset),
-        isExtended: stage.isExtended,
-      }
-      if (result.errorCode === ErrorCode.FencedLeaderEpoch) this.drop()
-      else if (result.errorCode === ErrorCode.None) this.#partition = newPartition(state, stage.settings)
-      else if (!this.isDropped) this.#load()
-      this.step()
-    })
+    coordinator.request(
+      readState,
+      { partition: 0, leaderEpoch: this.epoch, fromOffset: -1, logEpoch: -1, logEpochEnd: -1 },
+      (result) => {
+        const { startOffset, stateBatches } = result
+        const state = {
+          startOffset,
+          batches: new StateBatches().merge(stateBatches, startOffset),
+          isExtended: stage.isExtended,
+        }
+        if (result.errorCode === ErrorCode.FencedLeaderEpoch) this.drop()
+        else if (result.errorCode === ErrorCode.None) this.#partition = newPartition(state, stage.settings)
+        else if (!this.isDropped) this.#load()
+        this.step()
+      },
+    )
   }
 
   #serve(partition: SharePartition, { member, recordsMax, isExact, batchesMax, respond }: Fetch): boolean {

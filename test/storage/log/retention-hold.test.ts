@@ -6,8 +6,8 @@ import { append, logOf, NEVER } from './segmented-log.ts'
 
 const OLD = 1_000_000
 
-function stage({ bytes = NEVER, ms = NEVER, segments = 5 } = {}) {
-  const retentionHold = { groups: ['slow'], bytes, ms }
+function stage({ bytes = NEVER, ms = NEVER, segments = 5, groups = ['slow'], unlimitedGroups = [] as string[] } = {}) {
+  const retentionHold = { groups, unlimitedGroups, bytes, ms }
   const log = logOf({ retentionMs: 50, retentionHold }, new Array(segments).fill([100, 1000]))
   const hold = new RetentionHold(log)
   /**
@@ -29,6 +29,31 @@ function stage({ bytes = NEVER, ms = NEVER, segments = 5 } = {}) {
   }
   return { log, hold, look, grow }
 }
+
+describe('a group without a limit', () => {
+  const alone = { bytes: 1, ms: 1, groups: [], unlimitedGroups: ['workers', 'mailers'] }
+  const at = (workers: number, mailers: number) => new Map(Object.entries({ workers, mailers }))
+
+  test('holds all until its offset is known, and then from there on, for any time', () => {
+    const { hold, look } = stage(alone)
+    hold.onUnlimitedOffsets(new Map([['workers', 50]]))
+    expect([look(0), hold.slowestGroup]).toEqual([[0, 0], 'mailers'])
+    hold.onUnlimitedOffsets(at(25, 40))
+    expect([look(1e12), look(2e12), hold.slowestGroup, hold.unlimitedBytes]).toEqual([[2, 0], [0, 0], 'workers', 300])
+  })
+
+  test('holds nothing once it has no offsets', () => {
+    const { hold, look } = stage(alone)
+    hold.onUnlimitedOffsets(at(NEVER, NEVER))
+    expect([look(0), hold.bytes]).toEqual([[5, 0], 0])
+  })
+
+  test('stops what the limit of another group would delete', () => {
+    const { hold, look } = stage({ ...alone, groups: ['slow'] })
+    hold.onUnlimitedOffsets(at(20, 30))
+    expect(look(0)).toEqual([2, 200])
+  })
+})
 
 describe('segments', () => {
   test('are deleted when the group has read all of their records, and not before', () => {

@@ -20,14 +20,14 @@ function stage(committed: Record<string, number | null | undefined>, shareStarts
     if (committedOffset === undefined) return new Promise(() => undefined)
     const topics = request.groups[0]!.topics!.map(({ name, partitionIndexes }) => ({
       name,
-      partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, committedOffset })),
+      partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, committedOffset, errorCode: 0 })),
     }))
     const success = { response: { groups: [{ groupId, topics }] } as unknown as OffsetFetchResponse, error: null }
     const none = { response: null, error: ErrorCode.CoordinatorLoadInProgress }
     return Promise.resolve<CoordinatorResult<OffsetFetchResponse>>(committedOffset === null ? none : success)
   }
   const logs = [['a', 'b'], ['b'], []].map((groups) => {
-    const log = logOf({ retentionHold: { groups, bytes: NEVER, ms: NEVER } }, [[100, 1000]])
+    const log = logOf({ retentionHold: { groups, unlimitedGroups: [], bytes: NEVER, ms: NEVER } }, [[100, 1000]])
     log.holdForGroups(groups.length > 0)
     return log
   })

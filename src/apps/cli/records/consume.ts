@@ -10,6 +10,7 @@ import { showingProgress } from '../progress.ts'
 import { reportingErrors, routerOf } from '../remote.ts'
 import { withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
+import { prepareGroup, prepareShareGroup } from './group-setup.ts'
 import { chosenDecoder, type PrintOptions, withPrintOptions } from './output-options.ts'
 import { printAlone, printInGroup, printShared, readingOf } from './printing.ts'
 import { RecordOutput } from './record-output.ts'
@@ -22,7 +23,9 @@ interface ConsumeOptions extends PrintOptions {
   readonly share?: string
   readonly release?: boolean
   readonly reject?: boolean
-  readonly isolationLevel: IsolationLevel
+  readonly deadLetters: boolean
+  readonly hold: boolean
+  readonly isolationLevel?: IsolationLevel
 }
 
 /** After Ctrl-C, the output has this long to flush, and a group member this long to commit and leave. */
@@ -47,18 +50,17 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
       new Option('--share <group>', 'join this share group, and accept each printed record').conflicts([
         'group',
         'until',
-        'isolationLevel',
       ]),
     )
     .addOption(new Option('--release', 'with --share, release each record instead').conflicts('reject'))
     .option('--reject', 'with --share, reject each record instead')
+    .option('--no-dead-letters', 'with --share, accept that a failed record is dropped')
+    .option('--no-hold', 'with --share, accept that retention deletes records that wait')
     .addOption(
       new Option(
         '--isolation-level <level>',
-        'read_uncommitted also prints the records of open and aborted transactions',
-      )
-        .choices(Object.keys(ISOLATION_LEVELS))
-        .default('read_committed'),
+        'read_uncommitted also prints the records of open and aborted transactions; the default is read_committed',
+      ).choices(Object.keys(ISOLATION_LEVELS)),
     )
   withPrintOptions(command)
     // These aliases are for users of kafka-console-consumer.
@@ -71,7 +73,7 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
 
 async function consume(choices: readonly TopicChoice[], options: ConsumeOptions, terminal: Terminal): Promise<void> {
   const streams = terminal.streams!
-  const { group, share, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
+  const { group, share, from, until, untilEnd = until !== undefined, isolationLevel } = options
   validate(choices, options)
   const router = routerOf(options, terminal)
   const decoder = await chosenDecoder(options, streams, router.notify)
@@ -99,10 +101,12 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
     const printing = { topics: all, output, untilEnd, stopped: stopping.signal }
     if (share !== undefined) {
       const { Accept, Release, Reject } = AcknowledgeType
-      await printShared(printing, share, options.release ? Release : options.reject ? Reject : Accept)
+      const start = await prepareShareGroup(share, all, { ...options, isolation: isolationLevel })
+      await printShared(printing, share, options.release ? Release : options.reject ? Reject : Accept, start)
     } else {
+      if (group !== undefined && from === undefined) await prepareGroup(group, all)
       const start = from ?? (untilEnd || group !== undefined ? 'beginning' : 'end')
-      const reading = readingOf(printing, { start, until, isolation })
+      const reading = readingOf(printing, { start, until, isolation: isolationLevel ?? 'read_committed' })
       const chosen = choices.map(({ partitions }) => partitions)
       // On a terminal the records show the progress themselves.
       await showingProgress(
@@ -119,16 +123,15 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
   if (failure !== null) throw failure
 }
 
-function validate(choices: readonly TopicChoice[], { group, share, from, release, reject }: ConsumeOptions): void {
+function validate(choices: readonly TopicChoice[], options: ConsumeOptions): void {
+  const { group, share, release, reject, deadLetters, hold } = options
   if ((group ?? share) !== undefined && choices.some(({ partitions }) => partitions !== null))
     throw new InputError(
       `partitions cannot be chosen with --${share === undefined ? 'group' : 'share'}: the group assigns them`,
     )
   if (share === undefined && (release || reject)) throw new InputError('--release and --reject need --share')
-  if (share !== undefined && from !== undefined)
-    throw new InputError(
-      '--from cannot be used with --share: `millrace group reset-offsets --share` sets where the group begins',
-    )
+  if (share === undefined && !(deadLetters && hold))
+    throw new InputError('--no-dead-letters and --no-hold need --share')
 }
 
 function collectTopic(text: string, earlier: readonly TopicChoice[] = []): TopicChoice[] {

@@ -9,6 +9,7 @@ import { BACKOFF_MS, onAbort } from '../../../client/routing/retries.ts'
 import { type TopicLeaders, topicsByName } from '../../../client/routing/topic-leaders.ts'
 import { ShareReading, type ShareTaker } from '../../../client/share/share-reading.ts'
 import type { Acquired } from '../../../client/share/share-session.ts'
+import type { QueueStart } from '../../node-api/work/queue-start.ts'
 import { COMMAND_FEATURES } from '../features.ts'
 import { FETCHED_BYTES_MAX, type RecordOutput } from './record-output.ts'
 
@@ -82,6 +83,7 @@ export function printShared(
   { topics, output, untilEnd, stopped }: Printing,
   groupId: string,
   type: number,
+  start: QueueStart | null,
 ): Promise<void> {
   const { router } = topics[0]!
   const writes = new Set<Promise<void>>()
@@ -104,6 +106,7 @@ export function printShared(
         })
       writes.add(written)
     },
+    startOf: (topicId, partition) => start?.(topicId, partition),
     drain: async () => void (await Promise.all(writes)),
     onUnacknowledged: ({ message }) =>
       router.notify(`group ${groupId}: printed records may be delivered again: ${message}`),

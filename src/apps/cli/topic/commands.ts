@@ -12,7 +12,10 @@ import {
   topicsOf,
 } from '../../../client/admin/topics.ts'
 import type { Client } from '../../../client/client.ts'
+import { throwIfError } from '../../../client/client.ts'
 import type { TopicChoice } from '../../../client/partitions.ts'
+import { accessAtBrokers } from '../../node-api/needs/config-access.ts'
+import { checkCount, meetAskedConfigs } from '../../node-api/needs/existing-topic.ts'
 import { collectConfig, parseOffset, parseTopicChoice } from '../arguments.ts'
 import { COMMAND_FEATURES } from '../features.ts'
 import {
@@ -149,11 +152,27 @@ function skipped(topic: string, reason: string): Result {
 
 async function create(client: Client, name: string, options: CreateOptions): Promise<Result> {
   const outcome = await createTopic(client, name, options, options.dryRun)
-  if (options.ifNotExists && outcome.errorCode === ErrorCode.TopicAlreadyExists) return skipped(name, 'exists')
+  if (options.ifNotExists && outcome.errorCode === ErrorCode.TopicAlreadyExists)
+    return fitExisting(client, name, options)
   return resultOf(outcome, ({ partitions, replicationFactor, topicId }) => {
     const id = options.dryRun ? '' : `, id ${topicId}`
     return `created ${name}: partitions ${partitions}, replication factor ${replicationFactor}${id}`
   })
+}
+
+async function fitExisting(client: Client, name: string, options: CreateOptions): Promise<Result> {
+  const { errorCode, partitions } = (await topicsOf(client, [name]))[0]!
+  throwIfError(errorCode)
+  checkCount(name, 'partitions', partitions.length, options.partitions)
+  for (const { replicaNodes } of partitions)
+    checkCount(name, 'replicas', replicaNodes.length, options.replicationFactor)
+
+  const warnings: string[] = []
+  const access = accessAtBrokers((_, send) => send(client), options.dryRun)
+  const notify = (text: string) => void warnings.push(text)
+  const applied = await meetAskedConfigs({ access, audience: 'flag' }, name, options.config ?? [], notify)
+  const added = applied.map((each) => `, and has got ${each.name}=${each.value}`).join('')
+  return { ...skipped(name, `exists${added}`), warnings }
 }
 
 async function listTopics(client: Client): Promise<Result> {

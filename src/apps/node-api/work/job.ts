@@ -11,7 +11,19 @@ import { laterOf } from '../delivery.ts'
 export interface Job<Value = Buffer> extends DeliveredRecord<Value> {}
 
 /** @internal */
-export type AcquiredJob = Acquired & { readonly topic: string; readonly partition: number }
+export type AcquiredJob = Acquired & {
+  readonly topic: string
+  readonly partition: number
+  /** The number of its note while it runs. */
+  note: number
+}
+
+/** @internal An engine notes the running jobs, because they may kill its process. */
+export interface JobNotes {
+  /** Returns the number that `end` takes. */
+  begin(group: string, job: AcquiredJob): number
+  end(note: number, isAccepted: boolean): void
+}
 
 /** @internal The job takes this much of the budget for fetched records. */
 export function bytesOf({ record: { key, value } }: Acquired): number {

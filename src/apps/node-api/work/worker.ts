@@ -23,6 +23,7 @@ import { earlinessOf } from './early-jobs.ts'
 import { HeldJobs } from './held-jobs.ts'
 import { type AcquiredJob, bytesOf, DeliveredJob, type Job, recordOf } from './job.ts'
 import { JobEnds, type JobRules } from './job-ends.ts'
+import { LostWaits } from './lost-waits.ts'
 import type { QueueStart } from './queue-start.ts'
 
 const CLOSING = 'the worker closes'
@@ -59,6 +60,7 @@ export class Worker implements Driver, ShareTaker {
   readonly #slice: TimeSlice
   readonly #cooling: Cooling
   readonly #held: HeldJobs
+  readonly #lostWaits = new LostWaits()
   readonly #ends: JobEnds
   #isPaused = false
   #isStopping = false
@@ -91,6 +93,7 @@ export class Worker implements Driver, ShareTaker {
       budget: context.budget,
       cooling: this.#cooling,
       held: this.#held,
+      lostWaits: this.#lostWaits,
       isStopping: () => this.#isStopping,
       fail: (error) => this.fail(error),
     })
@@ -179,21 +182,23 @@ export class Worker implements Driver, ShareTaker {
   }
 
   take(topic: string, partition: number, acquired: readonly Acquired[]): void {
+    const { jobNotes } = this.#context
     const wallMs = realClock.wallMs()
     for (const { record, lock } of acquired) {
-      const job = { record, lock, topic, partition }
+      const job = { record, lock, topic, partition, note: 0 }
       this.#context.budget.usedBytes += bytesOf(job)
       const earliness = earlinessOf(job, this.#settings.delayMsMax, wallMs)
       if (earliness !== 0) this.#reports.notifyOnce(earliness === 'at limit' ? AT_LIMIT : EARLY)
-      if (earliness === 0 || earliness === 'at limit') this.#waiting.push(job)
-      else this.#ends.putOff(job, earliness)
+      const waitMs = Math.max(earliness === 'at limit' ? 0 : earliness, this.#lostWaits.takeLeftMs(lock))
+      if (waitMs > 0) this.#ends.putOff(job, waitMs)
+      else if (jobNotes === undefined || !this.#ends.dropIfExhausted(job)) this.#waiting.push(job)
     }
     this.#slice.begin()
     this.#dispatch()
   }
 
   startOf(topicId: string, partition: number): number | undefined {
-    return this.#settings.queueStart?.proposalFor(topicId, partition)
+    return this.#settings.queueStart?.(topicId, partition)
   }
 
   drain(): Promise<void> {
@@ -233,6 +238,7 @@ export class Worker implements Driver, ShareTaker {
   async #run(job: AcquiredJob): Promise<void> {
     const call = new HandlerCall(this.#context.router.notify, this.#spareSignals)
     this.#running.set(call, job)
+    job.note = this.#context.jobNotes?.begin(this.#settings.group, job) ?? 0
     job.lock.onLost = () => call.abandon(undefined)
     if (this.#isStopping) call.stop(CLOSING, true)
 
@@ -278,7 +284,9 @@ export class Worker implements Driver, ShareTaker {
     this.#running.delete(call)
     call.retire()
     if (job.lock.isLost) this.#leaveUndone('their locks are lost')
-    if (thrown === null && call.isPlain) {
+    const isAccepted = thrown === null && call.isPlain
+    this.#context.jobNotes?.end(job.note, isAccepted)
+    if (isAccepted) {
       this.#ends.accept(job)
       this.#dispatch()
       return

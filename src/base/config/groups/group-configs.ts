@@ -7,6 +7,9 @@ import { DEAD_LETTERS_PREFIX } from './dead-letter-topics.ts'
 import { offsetResetOf } from './offset-reset.ts'
 import { OWN_SHARE_DEFINITIONS } from './share-definitions.ts'
 
+/** A group names the topics whose retention and compaction wait for it without a limit. */
+export const HELD_TOPICS = 'millrace.retention.hold.topics'
+
 /** Returns the text of a broker's setting. */
 type SettingOf = (name: string) => string
 
@@ -107,6 +110,12 @@ const DEFINITIONS = {
     max: ATTEMPTS_MAX,
     documentation:
       'Unless it is 0, it takes the place of `share.delivery.count.limit`, whatever bounds the brokers set.',
+  },
+  [HELD_TOPICS]: {
+    type: 'LIST',
+    default: '',
+    documentation:
+      'The topics whose retention and compaction wait for the group, without a limit, for as long as it has offsets there.',
   },
   'millrace.share.ordering': own('millrace.share.ordering'),
   'millrace.share.delay.max.ms': own('millrace.share.delay.max.ms'),

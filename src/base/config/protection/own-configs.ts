@@ -22,6 +22,7 @@ const PROTECTIONS: ReadonlyMap<string, Protects> = new Map([
   [PROTECTED, is('true')],
   [PROTECTED_DEFAULT, is('true')],
   ['millrace.retention.hold.groups', (text) => text !== ''],
+  ['millrace.retention.hold.topics', (text) => text !== ''],
   ['millrace.retention.hold.bytes', always],
   ['millrace.retention.hold.ms', always],
   ['millrace.durability', is('durable')],

@@ -3,6 +3,9 @@
 //
 // The tags from 10000 on are millrace's own. With `fromOffset` the response has one page of the ranges, and
 // `nextOffset` if there are more. It then has `createdMs` too, which every initialization changes.
+//
+// `logEpoch` is the leader epoch of the log to which the state's offsets refer. A leader passes it back with
+// `logEpochEnd`, where that epoch ends in its own log, and the state forgets the offsets from there on.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -58,7 +61,7 @@ function readReadStateData(reader: Reader, version: number): ReadStateData {
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 9, 80), readPartitionData)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 9, 112), readPartitionData)
   reader.skipTaggedFields()
   return into
 }
@@ -74,6 +77,8 @@ export interface PartitionData {
   partition: number
   leaderEpoch: number
   fromOffset: number
+  logEpoch: number
+  logEpochEnd: number
 }
 
 function readPartitionData(reader: Reader, _version: number): PartitionData {
@@ -81,6 +86,8 @@ function readPartitionData(reader: Reader, _version: number): PartitionData {
     partition: 0,
     leaderEpoch: 0,
     fromOffset: -1,
+    logEpoch: -1,
+    logEpochEnd: -1,
   }
   const { view } = reader
   const at = reader.take(8)
@@ -92,6 +99,11 @@ function readPartitionData(reader: Reader, _version: number): PartitionData {
     if (tag === 10000) {
       const at = reader.take(8)
       into.fromOffset = getInt64(view, at)
+    } else if (tag === 10001) {
+      into.logEpoch = reader.readInt32()
+    } else if (tag === 10002) {
+      const at = reader.take(8)
+      into.logEpochEnd = getInt64(view, at)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -108,6 +120,19 @@ function writePartitionData(writer: Writer, _version: number, value: PartitionDa
     const mark = writer.beginTag(10000)
     const at = writer.reserve(8)
     setInt64(writer.view, at, value.fromOffset)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.logEpoch !== -1) {
+    const mark = writer.beginTag(10001)
+    writer.writeInt32(value.logEpoch)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.logEpochEnd !== -1) {
+    const mark = writer.beginTag(10002)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.logEpochEnd)
     writer.endTag(mark)
     tags++
   }
@@ -148,7 +173,7 @@ function readReadStateResult(reader: Reader, version: number): ReadStateResult {
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 21, 184), readPartitionResult)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 21, 192), readPartitionResult)
   reader.skipTaggedFields()
   return into
 }
@@ -169,6 +194,7 @@ export interface PartitionResult {
   stateBatches: StateBatch[]
   nextOffset: number
   createdMs: number
+  logEpoch: number
 }
 
 function readPartitionResult(reader: Reader, version: number): PartitionResult {
@@ -181,6 +207,7 @@ function readPartitionResult(reader: Reader, version: number): PartitionResult {
     stateBatches: [],
     nextOffset: -1,
     createdMs: -1,
+    logEpoch: -1,
   }
   const { view } = reader
   const at = reader.take(6)
@@ -200,6 +227,8 @@ function readPartitionResult(reader: Reader, version: number): PartitionResult {
     } else if (tag === 10001) {
       const at = reader.take(8)
       into.createdMs = getInt64(view, at)
+    } else if (tag === 10002) {
+      into.logEpoch = reader.readInt32()
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -230,6 +259,12 @@ function writePartitionResult(writer: Writer, version: number, value: PartitionR
     const mark = writer.beginTag(10001)
     const at = writer.reserve(8)
     setInt64(writer.view, at, value.createdMs)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.logEpoch !== -1) {
+    const mark = writer.beginTag(10002)
+    writer.writeInt32(value.logEpoch)
     writer.endTag(mark)
     tags++
   }

@@ -42,6 +42,7 @@ export interface OffsetCommitValue {
   commitTimestamp: number
   expireTimestamp: number
   topicId: string
+  isOfKafkaClient: boolean
 }
 
 export function readOffsetCommitValue(reader: Reader, version: number): OffsetCommitValue {
@@ -53,6 +54,7 @@ export function readOffsetCommitValue(reader: Reader, version: number): OffsetCo
     commitTimestamp: 0,
     expireTimestamp: -1,
     topicId: ZERO_UUID,
+    isOfKafkaClient: false,
   }
   const { view } = reader
   const at = reader.take(8)
@@ -71,6 +73,8 @@ export function readOffsetCommitValue(reader: Reader, version: number): OffsetCo
       const tagEnd = reader.readTagEnd()
       if (tag === 0) {
         into.topicId = reader.readUuid()
+      } else if (tag === 10000) {
+        into.isOfKafkaClient = reader.readBool()
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -96,6 +100,12 @@ export function writeOffsetCommitValue(writer: Writer, version: number, value: O
     if (value.topicId !== ZERO_UUID) {
       const mark = writer.beginTag(0)
       writer.writeUuid(value.topicId)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.isOfKafkaClient) {
+      const mark = writer.beginTag(10000)
+      writer.writeBool(value.isOfKafkaClient)
       writer.endTag(mark)
       tags++
     }

@@ -5,7 +5,8 @@
 // same fields. A snapshot's null value is a tombstone.
 //
 // The tags from 10000 on are millrace's own. A state that is too large for a snapshot is stored anew as updates, which
-// then have the snapshot's `stateEpoch` and `createTimestamp`.
+// then have the snapshot's `stateEpoch` and `createTimestamp`. `logEpoch` is the leader epoch of the log to which the
+// offsets refer. `leaderEpoch` cannot tell that, since Kafka sets it to 0 at an initialization.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -45,6 +46,7 @@ export interface ShareSnapshotValue {
   createTimestamp: number
   writeTimestamp: number
   stateBatches: SnapshotBatch[]
+  logEpoch: number
 }
 
 export function readShareSnapshotValue(reader: Reader, version: number): ShareSnapshotValue {
@@ -57,6 +59,7 @@ export function readShareSnapshotValue(reader: Reader, version: number): ShareSn
     createTimestamp: 0,
     writeTimestamp: 0,
     stateBatches: [],
+    logEpoch: -1,
   }
   const { view } = reader
   const at = reader.take(36)
@@ -72,6 +75,8 @@ export function readShareSnapshotValue(reader: Reader, version: number): ShareSn
     const tagEnd = reader.readTagEnd()
     if (tag === 0) {
       into.deliveryCompleteCount = reader.readInt32()
+    } else if (tag === 10002) {
+      into.logEpoch = reader.readInt32()
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -93,6 +98,12 @@ export function writeShareSnapshotValue(writer: Writer, version: number, value: 
   if (value.deliveryCompleteCount !== -1) {
     const mark = writer.beginTag(0)
     writer.writeInt32(value.deliveryCompleteCount)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.logEpoch !== -1) {
+    const mark = writer.beginTag(10002)
+    writer.writeInt32(value.logEpoch)
     writer.endTag(mark)
     tags++
   }
@@ -159,6 +170,7 @@ export interface ShareUpdateValue {
   stateBatches: UpdateBatch[]
   stateEpoch: number
   createTimestamp: number
+  logEpoch: number
 }
 
 export function readShareUpdateValue(reader: Reader, version: number): ShareUpdateValue {
@@ -170,6 +182,7 @@ export function readShareUpdateValue(reader: Reader, version: number): ShareUpda
     stateBatches: [],
     stateEpoch: -1,
     createTimestamp: -1,
+    logEpoch: -1,
   }
   const { view } = reader
   const at = reader.take(16)
@@ -187,6 +200,8 @@ export function readShareUpdateValue(reader: Reader, version: number): ShareUpda
     } else if (tag === 10001) {
       const at = reader.take(8)
       into.createTimestamp = getInt64(view, at)
+    } else if (tag === 10002) {
+      into.logEpoch = reader.readInt32()
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -218,6 +233,12 @@ export function writeShareUpdateValue(writer: Writer, version: number, value: Sh
     const mark = writer.beginTag(10001)
     const at = writer.reserve(8)
     setInt64(writer.view, at, value.createTimestamp)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.logEpoch !== -1) {
+    const mark = writer.beginTag(10002)
+    writer.writeInt32(value.logEpoch)
     writer.endTag(mark)
     tags++
   }

@@ -18,5 +18,13 @@ export function startOf(starts: Starts, partition: number): CommittedOffset | nu
   const { from, to, topicId, commitTimestampMs } = starts
   const offset = partition >= from && partition < to ? starts.offsetOf(partition) : undefined
   if (offset === undefined) return null
-  return { offset, leaderEpoch: -1, metadata: '', commitTimestampMs, expireTimestampMs: -1, topicId }
+  return {
+    offset,
+    leaderEpoch: -1,
+    metadata: '',
+    commitTimestampMs,
+    expireTimestampMs: -1,
+    isOfKafkaClient: true,
+    topicId,
+  }
 }

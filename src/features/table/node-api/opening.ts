@@ -45,11 +45,11 @@ export async function openTable(host: LogHost, name: string, options: AnyOptions
   checkWholeNumber('bytesMax', bytesMax, 1, Number.MAX_SAFE_INTEGER)
   checkWholeNumber('timeoutMs', timeoutMs, 1, TIMEOUT_MS_MAX)
 
-  const config = { ...configsOfNewTopic(reduce !== undefined, idWindowMs), ...options.config }
+  const ofNewTopic = configsOfNewTopic(reduce !== undefined, idWindowMs)
   const opening = new Opening(router, router.closed, timeoutMs)
   const { json = false, schema, partitioner } = options
 
-  const finding = host.topic(name, { ...ofTopic, config }).catch((error) => Promise.reject(withRights(name, error)))
+  const finding = host.topic(name, ofTopic, ofNewTopic).catch((error) => Promise.reject(withRights(name, error)))
   const topic = await within(timeoutMs, finding, { keepsAlive: true })
   if (topic === undefined)
     throw new TableError(`${name}: gave up opening after ${timeoutMs / 1000} s: no broker has described the topic`)

@@ -11,7 +11,7 @@ export type GroupEvent =
   | MarkerEvent
   /** A share coordinator has responded, or could not be reached in time. These results come in any order. */
   | { readonly type: 'share-state'; readonly ticket: number; readonly error: number }
-  /** A policy's `call` has its result. */
+  /** A `call` has its result. */
   | { readonly type: 'result'; readonly ticket: number; readonly result: number }
 
 /** A Heartbeat gets this in place of an error if its connection is to be closed. It never reaches the wire. */
@@ -36,7 +36,7 @@ export interface GroupEffects extends CoordinatorEffects {
   initializeShareState(ticket: number, key: SharePartitionKey, stateEpoch: number, startOffset: number): void
   /** `share-state` follows. */
   deleteShareState(ticket: number, key: SharePartitionKey): void
-  /** Starts a policy's own call, such as a request to another broker. It reports once, and later. `result` follows. */
+  /** Starts a call, such as a request to another broker. It reports once, and later. `result` follows. */
   call(ticket: number, start: (onResult: (result: number) => void) => void): void
 }
 
@@ -133,6 +133,8 @@ export interface GroupMachineOptions {
   /** Logs an event for operators, such as a rebalance or an expired session. */
   readonly log?: (message: string) => void
   readonly onRebalanced?: (groupId: string, rebalance: Rebalance) => void
+  /** Asks a partition's leader for its log start offset. The result comes later, and is -1 if the leader does not tell. */
+  readonly findLogStart: (topic: string, partition: number, onResult: (offset: number) => void) => void
   /** Returns the time that offsets expire by. The default is the wall clock, which may jump. */
   readonly trustedMs?: () => number
 }

@@ -67,6 +67,7 @@ function readCommittedOffset(bytes: Uint8Array): CommittedOffset {
     metadata: value.metadata,
     commitTimestampMs: value.commitTimestamp,
     expireTimestampMs: value.expireTimestamp,
+    isOfKafkaClient: value.isOfKafkaClient,
     topicId: value.topicId,
   }
 }
@@ -94,6 +95,7 @@ export function offsetRecord(group: string, { topic, partition, value }: OffsetW
     metadata: value.metadata,
     commitTimestamp: value.commitTimestampMs,
     expireTimestamp: value.expireTimestampMs,
+    isOfKafkaClient: !expires && value.isOfKafkaClient,
     topicId: expires ? ZERO_UUID : value.topicId,
   })
   return { key, value: writer.written().slice() }

@@ -1,5 +1,6 @@
 // OffsetCommit and OffsetDelete. The response is sent once the change is durable.
 
+import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { OFFSET_COMMIT_TOPIC_IDS_FROM } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
@@ -58,7 +59,7 @@ export class OffsetCommits {
       group?.validateCommit({ memberId, instanceId, epoch, isTransactional: false, apiVersion, every }) ??
       missingError(epoch, apiVersion)
     const addedBytesOf = (write: OffsetWrite) => group!.offsets.addedBytesOf(write)
-    const { errors, writes } = this.validateOffsets(group, groupError, request, event.apiVersion, addedBytesOf)
+    const { errors, writes } = this.validateOffsets(group, groupError, request, event, addedBytesOf)
     const respond = (writeError: number): void => {
       const topics = request.topics.map(({ name, topicId, partitions }, i) => ({
         name,
@@ -103,7 +104,7 @@ export class OffsetCommits {
     group: Group | undefined,
     groupError: ErrorCode,
     { topics, retentionTimeMs }: RequestedOffsets,
-    apiVersion: number,
+    { apiVersion, caller }: { readonly apiVersion: number; readonly caller: Caller },
     addedBytesOf: (write: OffsetWrite) => number,
   ): { readonly errors: readonly (readonly ErrorCode[])[]; readonly writes: readonly OffsetWrite[] } {
     const writes: OffsetWrite[] = []
@@ -115,7 +116,7 @@ export class OffsetCommits {
         if (groupError !== ErrorCode.None) return groupError
         if ((partition.committedMetadata ?? '').length > this.#options.settings.offsetMetadataMaxBytes)
           return ErrorCode.OffsetMetadataTooLarge
-        const value = this.#valueOf(partition, found.id, retentionTimeMs)
+        const value = this.#valueOf(partition, found.id, retentionTimeMs, caller)
         const write = { topic: found.name, partition: partition.partitionIndex, value }
         const more = addedBytesOf(write)
         if (!group!.memory.hasRoomFor(more, addedBytes + more)) return ErrorCode.CoordinatorNotAvailable
@@ -193,7 +194,12 @@ export class OffsetCommits {
     return foundId === undefined ? ErrorCode.UnknownTopicOrPartition : { name, id: foundId }
   }
 
-  #valueOf(partition: OffsetCommitRequestPartition, topicId: Uuid, retentionTimeMs: number): CommittedOffset {
+  #valueOf(
+    partition: OffsetCommitRequestPartition,
+    topicId: Uuid,
+    retentionTimeMs: number,
+    caller: Caller,
+  ): CommittedOffset {
     const { wallMs } = this.#turn
     return {
       offset: partition.committedOffset,
@@ -201,6 +207,7 @@ export class OffsetCommits {
       metadata: partition.committedMetadata ?? '',
       commitTimestampMs: wallMs,
       expireTimestampMs: retentionTimeMs < 0 ? -1 : wallMs + retentionTimeMs,
+      isOfKafkaClient: caller.isMillrace !== true,
       topicId,
     }
   }

@@ -16,6 +16,11 @@ export interface CommittedOffset {
   readonly commitTimestampMs: number
   /** The expiry that the client requested (OffsetCommit v2 to v4), or -1 for `offsets.retention.minutes`. */
   readonly expireTimestampMs: number
+  /**
+   * Another client than millrace's has committed it, so it expires as in Kafka. Where an earlier release or Apache Kafka
+   * has stored an offset, that is not known, and this is false.
+   */
+  readonly isOfKafkaClient: boolean
   /** A topic that is later created under the same name does not inherit the offset. */
   readonly topicId: Uuid
 }

@@ -1,6 +1,9 @@
 // Removes offsets and groups: on expiry (KIP-211), when a topic is deleted, and for DeleteGroups. Each is removed from
 // the log by a tombstone, and from memory once the tombstone is durable.
 //
+// An offset that millrace's own client has committed expires only once retention has passed it. Until then its
+// consumer would repeat or skip records without it.
+//
 // Invariants: a group is deleted only if none of its writes is in flight, or all of them are deleted with it. Until its
 //             tombstone settles the group is Dead, and its members are told to retry. A group of another kind becomes a
 //             classic one first. A share group never expires, and its state in the share coordinators is deleted before
@@ -16,7 +19,7 @@ import { Timer, type Turn } from '../turn.ts'
 import { Change } from './change.ts'
 import type { ClassicGroup } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
-import type { GroupMachineOptions, GroupSettings, GroupTopics } from './contract.ts'
+import type { GroupEffects, GroupMachineOptions, GroupSettings, GroupTopics } from './contract.ts'
 import type { Group } from './group.ts'
 import { groupTombstone } from './group-records.ts'
 import type { GroupWrites } from './group-writes.ts'
@@ -28,7 +31,7 @@ import type { ShareGroups } from './share/share-groups.ts'
 import { tombstonesOf } from './tombstones.ts'
 
 export class Removals {
-  readonly #turn: Turn
+  readonly #turn: Turn<GroupEffects>
   readonly #groups: Groups
   readonly #rebalances: Rebalances
   readonly #commits: OffsetCommits
@@ -37,16 +40,20 @@ export class Removals {
   readonly #topics: GroupTopics
   readonly #settings: GroupSettings
   readonly #trustedMs: () => number
+  readonly #findLogStart: GroupMachineOptions['findLogStart']
+  /** By topic id and partition, the log start offsets that the last check has asked for, and those that this one asks for. */
+  #knownStarts = new Map<string, number>()
+  #askedStarts = new Map<string, number>()
   readonly #timer = new Timer(() => this.#onCheck())
 
   constructor(
-    turn: Turn,
+    turn: Turn<GroupEffects>,
     groups: Groups,
     rebalances: Rebalances,
     commits: OffsetCommits,
     writes: GroupWrites,
     shares: ShareGroups,
-    { settings, topics, trustedMs }: GroupMachineOptions,
+    { settings, topics, trustedMs, findLogStart }: GroupMachineOptions,
   ) {
     this.#turn = turn
     this.#groups = groups
@@ -56,6 +63,7 @@ export class Removals {
     this.#shares = shares
     this.#topics = topics
     this.#settings = settings
+    this.#findLogStart = findLogStart
     this.#trustedMs = trustedMs ?? (() => turn.wallMs)
   }
 
@@ -114,6 +122,8 @@ export class Removals {
 
   #onCheck(): void {
     const timeMs = this.#trustedMs()
+    this.#knownStarts = this.#askedStarts
+    this.#askedStarts = new Map()
     // A topic may have been deleted while no coordinator ran. Right after a load, an unknown topic may still be a new
     // one.
     const isGone = (topicId: Uuid) => this.#topics.nameOf(topicId) === undefined
@@ -131,7 +141,8 @@ export class Removals {
     let keepsSome = false
     group.offsets.forEach(({ topic, partition, latest, unsettled, pending }) => {
       const isSettled = latest !== null && unsettled === 0 && pending === null
-      if (isSettled && this.#isExpired(group, topic, latest, timeMs)) expired.push({ topic, partition, value: null })
+      if (isSettled && this.#isExpired(group, topic, partition, latest, timeMs))
+        expired.push({ topic, partition, value: null })
       else keepsSome = true
     })
     const hasPending = (this.#groups.findClassic(group.id)?.pendingCount ?? 0) > 0
@@ -140,11 +151,25 @@ export class Removals {
   }
 
   /** In an active group, only the offsets of unsubscribed topics expire. */
-  #isExpired(group: Group, topic: string, value: CommittedOffset, timeMs: number): boolean {
+  #isExpired(group: Group, topic: string, partition: number, value: CommittedOffset, timeMs: number): boolean {
     const since = group.isSubscribedTo(topic) ? null : group.retainedSinceMs(value)
     if (since === null) return false
     if (value.expireTimestampMs >= 0) return timeMs >= value.expireTimestampMs
-    return timeMs - since >= this.#settings.offsetsRetentionMs
+    if (timeMs - since < this.#settings.offsetsRetentionMs) return false
+    return value.isOfKafkaClient || this.#isOvertaken(topic, partition, value)
+  }
+
+  /** It goes by what the leader has said after the last check, and asks it again for the next. */
+  #isOvertaken(topic: string, partition: number, { offset, topicId }: CommittedOffset): boolean {
+    if (this.#topics.idOf(topic) !== topicId) return true
+    const key = topicId + partition
+    const asked = this.#askedStarts
+    if (!asked.has(key)) {
+      asked.set(key, -1)
+      const ticket = this.#turn.expectResult((logStartOffset) => asked.set(key, logStartOffset))
+      this.#turn.effects.call(ticket, (onResult) => this.#findLogStart(topic, partition, onResult))
+    }
+    return offset < (this.#knownStarts.get(key) ?? -1)
   }
 
   #deleteOffsets(group: Group, writes: readonly OffsetWrite[]): void {

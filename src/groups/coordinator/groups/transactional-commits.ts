@@ -49,7 +49,8 @@ export class TransactionalCommits {
     const requested = { topics: request.topics, retentionTimeMs: -1 }
     const groupError = validateCommit(group, event, this.#commits.everyOf(requested, version))
     const addedBytesOf = (write: OffsetWrite) => group!.offsets.pendingAddedBytesOf(write)
-    const { errors, writes } = this.#commits.validateOffsets(group, groupError, requested, version, addedBytesOf)
+    const sender = { apiVersion: version, caller: event.caller }
+    const { errors, writes } = this.#commits.validateOffsets(group, groupError, requested, sender, addedBytesOf)
     const respond = (writeError: number): void => {
       const results = request.topics.map(({ name, topicId, partitions }, i) => ({
         name,

@@ -25,6 +25,8 @@ export interface ShareStateOptions {
   readonly memory: CoordinatorMemory
   /** Returns 0 for an unknown topic. */
   readonly partitionCountOf: (topicId: Uuid) => number
+  /** Returns the present leader epoch of a partition that exists. */
+  readonly leaderEpochOf: (topicId: Uuid, partition: number) => number
   /** Returns the end of the machine's log. No record that is still to be appended gets a lower offset. */
   readonly logEndOffset: () => number
 }

@@ -26,6 +26,8 @@ export class PartitionState implements ShareProgress {
   snapshotEpoch = UNSET
   stateEpoch = 0
   leaderEpoch = 0
+  /** The offsets refer to the log as it was in this leader epoch. A later leader may have other records there. */
+  logEpoch = UNSET
   startOffset = UNSET
   deliveryCompleteCount = UNSET
   /** It tells this state from an earlier one of the same key: the state epochs of a deleted group begin anew. */
@@ -85,8 +87,10 @@ export class PartitionState implements ShareProgress {
     this.createdMs = createTimestamp
   }
 
-  applyUpdate({ leaderEpoch, startOffset, deliveryCompleteCount, stateBatches }: Update): void {
+  applyUpdate({ leaderEpoch, logEpoch, startOffset, deliveryCompleteCount, stateBatches }: Update): void {
     if (leaderEpoch !== UNSET) this.leaderEpoch = leaderEpoch
+    // In a record without it, a leader epoch of 0 may also stand for an initialization at any later time.
+    this.logEpoch = logEpoch === UNSET && this.leaderEpoch > 0 ? this.leaderEpoch : logEpoch
     this.highestLeaderEpoch = Math.max(this.highestLeaderEpoch, leaderEpoch)
     if (startOffset !== UNSET) this.startOffset = startOffset
     this.deliveryCompleteCount = deliveryCompleteCount
@@ -102,6 +106,7 @@ export class PartitionState implements ShareProgress {
       snapshotEpoch,
       stateEpoch,
       leaderEpoch,
+      logEpoch: this.logEpoch,
       startOffset,
       deliveryCompleteCount,
       createTimestamp: this.createdMs,

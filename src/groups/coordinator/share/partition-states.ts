@@ -88,7 +88,7 @@ export class PartitionStates {
 
   /** Creates the state, or resets it. Returns why that is not possible now, or None. */
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): ErrorCode {
-    const { memory, logEndOffset } = this.#options
+    const { memory, logEndOffset, leaderEpochOf } = this.#options
     const { wallMs } = this.#turn
     const known = this.get(key)
     const state = known ?? new PartitionState(key, logEndOffset())
@@ -98,6 +98,7 @@ export class PartitionStates {
       snapshotEpoch: state.snapshotEpoch + 1,
       stateEpoch,
       leaderEpoch: 0,
+      logEpoch: leaderEpochOf(key.topicId, key.partition),
       startOffset,
       stateBatches: [],
       deliveryCompleteCount: startOffset === UNSET ? UNSET : 0,
@@ -111,6 +112,35 @@ export class PartitionStates {
     state.applySnapshot(snapshot, logEndOffset())
     memory.add(state.heldBytes - heldBytes)
     this.#write(records)
+    return ErrorCode.None
+  }
+
+  /**
+   * Forgets the offsets from `endOffset` on, because the log has other records there now. Returns why that is not
+   * possible now, or None. No update can lower an offset's state, so a snapshot begins the state anew.
+   */
+  truncate(state: PartitionState, endOffset: number): ErrorCode {
+    const { memory, logEndOffset } = this.#options
+    const startOffset = Math.min(state.startOffset, endOffset)
+    const kept = state.batches
+      .all()
+      .filter(({ firstOffset }) => firstOffset < endOffset)
+      .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }))
+    const { snapshotEpoch, stateEpoch, leaderEpoch, logEpoch, createdMs: createTimestamp, heldBytes } = state
+    const identity = { snapshotEpoch: snapshotEpoch + 1, stateEpoch, leaderEpoch, logEpoch, createTimestamp }
+    const empty = { startOffset, stateBatches: [], deliveryCompleteCount: 0, writeTimestamp: this.#turn.wallMs }
+    const snapshot = { ...identity, ...empty }
+    const records = [{ key: encodeKey(SNAPSHOT_KEY, state.key), value: encodeSnapshot(snapshot) }]
+    const error = this.#writes.validate(BACKLOG, records)
+    if (error !== ErrorCode.None) return error
+
+    state.applySnapshot(snapshot, logEndOffset())
+    state.applyUpdate({ ...snapshot, stateBatches: kept })
+    state.deliveryCompleteCount = state.batches.settledCount
+    memory.add(state.heldBytes - heldBytes)
+    const [first, ...others] = this.#recordsOf(state, { ...state, stateBatches: kept })
+    this.#write([...records, first!])
+    for (const record of others) this.#write([record])
     return ErrorCode.None
   }
 
@@ -166,7 +196,7 @@ export class PartitionStates {
 
   /** A large write takes several records. Like any write that fails, it may then be stored in part. */
   #recordsOf(state: PartitionState, update: Update): CoordinatorRecord[] {
-    const { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = update
+    const { snapshotEpoch, leaderEpoch, logEpoch, startOffset, deliveryCompleteCount } = update
     const rangesMax = this.#updateRangesMax(state)
     const records: CoordinatorRecord[] = []
     for (let at = 0; at === 0 || at < update.stateBatches.length; at += rangesMax) {
@@ -174,6 +204,7 @@ export class PartitionStates {
       const value = {
         snapshotEpoch,
         leaderEpoch,
+        logEpoch,
         startOffset,
         deliveryCompleteCount,
         stateBatches,

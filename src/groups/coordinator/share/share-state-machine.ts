@@ -7,7 +7,8 @@
 //   pruning.ts                                                  snapshots of idle states, and the deletion of the log
 //
 // Invariants: a request succeeds only once the state that it saw is committed. Only an initialization sets the state
-//             epoch, and only a read the leader epoch. No write moves the start offset back.
+//             epoch, and only a read the leader epoch. No write moves the start offset back. Only a read does,
+//             whose leader has found that the log has lost the records which the state knows.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { PartitionData as InitializeRow } from '../../../base/wire/generated/83-initialize-share-group-state.ts'
 import type {
@@ -130,21 +131,33 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
     return error || this.#states.initialize(key, stateEpoch, startOffset)
   }
 
-  #read(key: SharePartitionKey, { partition, leaderEpoch, fromOffset }: ReadRow): ReadResult | ErrorCode {
+  #read(key: SharePartitionKey, row: ReadRow): ReadResult | ErrorCode {
+    const { partition, leaderEpoch, fromOffset } = row
     const state = this.#states.get(key)
     if (state === undefined) return ErrorCode.InvalidRequest
-    const { snapshotEpoch, stateEpoch, startOffset, deliveryCompleteCount } = state
-    let error = this.#validate(state, leaderEpoch, UNSET)
-    if (error === ErrorCode.None && leaderEpoch !== UNSET && leaderEpoch !== state.leaderEpoch) {
-      const update = { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches: [] }
-      error = this.#states.update(state, update)
-    }
+    const error =
+      this.#validate(state, leaderEpoch, UNSET) || this.#fitToLog(state, row) || this.#noteLeader(state, leaderEpoch)
     if (error !== ErrorCode.None) return error
+    const { stateEpoch, startOffset, logEpoch } = state
     const result = { ...readState.result(partition, error), stateEpoch, startOffset }
     if (fromOffset === UNSET) return { ...result, stateBatches: state.batches.all() }
     const stateBatches = state.batches.from(fromOffset, READ_RANGES_MAX)
     const nextOffset = stateBatches.length === READ_RANGES_MAX ? stateBatches.at(-1)!.lastOffset + 1 : UNSET
-    return { ...result, stateBatches, nextOffset, createdMs: state.createdMs }
+    return { ...result, stateBatches, nextOffset, createdMs: state.createdMs, logEpoch }
+  }
+
+  /** If the state has got another epoch since the leader asked, the leader's end says nothing about it. */
+  #fitToLog(state: PartitionState, { logEpoch, logEpochEnd }: ReadRow): ErrorCode {
+    if (logEpochEnd === UNSET) return ErrorCode.None
+    if (logEpoch !== state.logEpoch) return ErrorCode.FencedStateEpoch
+    const isWithin = Math.max(state.startOffset, state.batches.endOffset) <= logEpochEnd
+    return isWithin ? ErrorCode.None : this.#states.truncate(state, logEpochEnd)
+  }
+
+  #noteLeader(state: PartitionState, leaderEpoch: number): ErrorCode {
+    if (leaderEpoch === UNSET || (leaderEpoch === state.leaderEpoch && leaderEpoch === state.logEpoch))
+      return ErrorCode.None
+    return this.#states.update(state, { ...state, leaderEpoch, logEpoch: leaderEpoch, stateBatches: [] })
   }
 
   #write(key: SharePartitionKey, row: WriteRow): ErrorCode {
@@ -155,10 +168,9 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
     // A write that has timed out may arrive after a later one, which has dropped the ranges before its own start.
     const { startOffset, deliveryCompleteCount } =
       row.startOffset !== UNSET && row.startOffset < state.startOffset ? state : row
-    const { snapshotEpoch, leaderEpoch } = state
-    const error =
-      this.#validate(state, row.leaderEpoch, row.stateEpoch) ||
-      this.#states.update(state, { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches })
+    const { snapshotEpoch, leaderEpoch, logEpoch } = state
+    const update = { snapshotEpoch, leaderEpoch, logEpoch, startOffset, deliveryCompleteCount, stateBatches }
+    const error = this.#validate(state, row.leaderEpoch, row.stateEpoch) || this.#states.update(state, update)
     if (error === ErrorCode.None) state.onWritten(this.#turn.wallMs)
     return error
   }

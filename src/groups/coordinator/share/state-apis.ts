@@ -55,6 +55,7 @@ export const readState = stateApi(readShareGroupStateCodec, (...error) => ({
   stateBatches: [],
   nextOffset: -1,
   createdMs: -1,
+  logEpoch: -1,
 }))
 export const readStateSummary = stateApi(readShareGroupStateSummaryCodec, (...error) => ({
   ...plain(...error),

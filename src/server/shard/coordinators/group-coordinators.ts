@@ -5,6 +5,7 @@
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock, Random } from '../../../base/lib/env.ts'
 import { OFFSETS_TOPIC } from '../../../base/model/ids.ts'
+import { EARLIEST } from '../../../base/model/offset-marks.ts'
 import type { RebalanceCause } from '../../../base/model/rebalance-causes.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
@@ -18,6 +19,7 @@ import type { NewGroupPolicy } from '../../../groups/coordinator/groups/policy.t
 import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { shortened } from '../../api/errors.ts'
+import { LeaderOffsets, type LeaderOffsetsOptions } from '../reports/leader-offsets.ts'
 import { batchBytesMaxOf, type CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
 import { GroupCoordinator, type GroupServices } from './group-coordinator.ts'
@@ -29,7 +31,7 @@ import { HistoryTopic, type HistoryTopicOptions } from './history-topic.ts'
 const MEMBER_PREFIX_MAX = 1024
 const MEMORY_USED_UP = 'the memory for groups is used up: delete groups, or raise millrace.shard.group.bytes.max'
 
-export interface GroupCoordinatorsOptions extends HistoryTopicOptions, GroupServices {
+export interface GroupCoordinatorsOptions extends HistoryTopicOptions, GroupServices, LeaderOffsetsOptions {
   image: ImageView
   settings: Settings
   /** Decides which topics a regular expression may match. If omitted, all. */
@@ -56,6 +58,7 @@ export class GroupCoordinators implements CoordinatorKind {
   readonly #shared: Pick<GroupMachineOptions, 'topics' | 'pace'>
   readonly #settings: ReturnType<typeof groupSettings>
   readonly #coordinators = new Set<GroupCoordinator>()
+  #leaders: LeaderOffsets | null = null
 
   constructor(options: GroupCoordinatorsOptions) {
     const { settings, clock, log, image, authorizer = allowAll } = options
@@ -104,12 +107,21 @@ export class GroupCoordinators implements CoordinatorKind {
       },
       memory,
       trustedMs,
+      findLogStart: (topic, partition, onResult) => void this.#logStartOf(topic, partition).then(onResult),
       newMemberId: (prefix) => `${prefix.length <= MEMBER_PREFIX_MAX ? prefix : ''}-${randomHex(random)}`,
       log: (message) => this.#log.write('info', () => ({ coordinator: route.partition }), shortened(message)),
     })
     const coordinator = new GroupCoordinator(route, host, machine, this.#options)
     this.#coordinators.add(coordinator)
     return coordinator
+  }
+
+  /** The look-ups of one check share their requests. */
+  async #logStartOf(topic: string, partition: number): Promise<number> {
+    if (this.#leaders === null) queueMicrotask(() => (this.#leaders = null))
+    this.#leaders ??= new LeaderOffsets(this.#options)
+    const found = await this.#leaders.lookUp(topic, partition, EARLIEST)
+    return 'unknown' in found ? -1 : found.offset
   }
 
   onRemoved(coordinator: GroupCoordinator): void {

@@ -6,6 +6,7 @@
 import type { Settings } from '../../../base/config/settings.ts'
 import { SHARE_STATE_TOPIC } from '../../../base/model/ids.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { CoordinatorEvent } from '../../../groups/coordinator/contract.ts'
 import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { ShareStateEffects, StartedPartition } from '../../../groups/coordinator/share/contract.ts'
@@ -50,6 +51,7 @@ export class ShareCoordinators implements CoordinatorKind {
       },
       memory,
       partitionCountOf: (topicId) => image.topics.partitionCountOf(image.topics.byId(topicId)),
+      leaderEpochOf: (topicId, partition) => partitionOf(image.topics.byId(topicId), partition)!.leaderEpoch,
       logEndOffset: () => route.log?.endOffset ?? 0,
     })
     const coordinator = new ShareCoordinator(route, host, machine, callOwner)

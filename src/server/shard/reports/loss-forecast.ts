@@ -45,7 +45,8 @@ export async function secondsToLoss(
   if (lag <= 0) return NEVER
   const start = (await lookUp(EARLIEST)).offset
   if (committedOffset < start) return 0
-  const isKept = !retention.cleanupPolicy.delete || retention.retentionHold.groups.includes(reader.group)
+  const { groups, unlimitedGroups } = retention.retentionHold
+  const isKept = !retention.cleanupPolicy.delete || [...groups, ...unlimitedGroups].includes(reader.group)
   if (isKept || (retentionMs === NEVER && retentionBytes === NEVER)) return NEVER
   const recent = await lookUp(wallMs - RECENT_MS)
   const producedPerSecond =

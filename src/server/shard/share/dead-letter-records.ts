@@ -67,7 +67,8 @@ export async function deadLetterBatch(
       const record = whole !== bare && BATCH_HEADER_BYTES + bytesOf(whole) > bytesMax ? bare : whole
       const bytes = batch.bytes + bytesOf(record)
       const isFull = batch.records.length === RECORDS_MAX || bytes > Math.min(bytesMax, burstBytes)
-      if (isFull && batch.records.length > 0) return batch
+      // A letter without its copy begins a batch, so that the ones before it need not wait with it.
+      if ((isFull || record !== whole) && batch.records.length > 0) return batch
       batch.bytes = bytes
       if (record !== whole) batch.oversizedOffset = offset
       batch.records.push(record)

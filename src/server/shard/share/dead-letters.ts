@@ -71,7 +71,9 @@ export interface DeadLettersOptions {
   authorizer: Authorizer | undefined
   quotas: Pick<Quotas, 'charge' | 'burstOf'> | undefined
   routes: Pick<Routes, 'topicByName'>
-  settingsOf: (topic: string) => Pick<TopicSettings, 'maxMessageBytes' | 'retentionMs' | 'cleanupPolicy'>
+  settingsOf: (
+    topic: string,
+  ) => Pick<TopicSettings, 'maxMessageBytes' | 'retentionMs' | 'cleanupPolicy' | 'retentionHold'>
   producer: Pick<InternalProducer, 'produce'>
   /** Creates the topic with `errors.deadletterqueue.group.enable`, and resolves to the error. */
   createDeadLetterTopic: ((name: string, source: TopicLimits) => Promise<number>) | undefined
@@ -152,6 +154,9 @@ export class DeadLetters {
       timestampMs: clock.wallMs(),
     }
     const { records, bytes, oversizedOffset } = await deadLetterBatch(source, queue, rules)
+    // A group that holds its records gives none up without its value either.
+    const needsCopy = settingsOf(source.topic).retentionHold.unlimitedGroups.includes(source.groupId)
+    if (oversizedOffset !== null && needsCopy) return `offset ${oversizedOffset} exceeds the topic's max.message.bytes`
     const route = routes.topicByName(topic)
     const count = image.topics.partitionCountOf(route?.image)
     if (route === undefined || count === 0) return 'the topic does not exist'

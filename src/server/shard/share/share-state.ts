@@ -10,6 +10,7 @@ import type { Clock } from '../../../base/lib/env.ts'
 import { coordinatorPartition } from '../../../base/model/coordinator-partition.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_BROKER, SHARE_STATE_TOPIC } from '../../../base/model/ids.ts'
+import type { PartitionData as ReadRow } from '../../../base/wire/generated/84-read-share-group-state.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { CoordinatorCalls } from '../../../groups/coordinator/coordinator-calls.ts'
@@ -42,6 +43,9 @@ const RETRIED: ReadonlySet<number> = new Set([
   ErrorCode.RequestTimedOut,
 ])
 
+/** The members are those of ReadShareGroupState. */
+export type StateQuery = Pick<ReadRow, 'leaderEpoch'> & Partial<Omit<ReadRow, 'partition'>>
+
 export interface ShareStatesOptions {
   image: ImageView
   clock: Pick<Clock, 'nowMs' | 'sleep'>
@@ -69,8 +73,9 @@ export class ShareStates {
     return this.#call(initializeState, key, { partition: key.partition, stateEpoch, startOffset })
   }
 
-  read(key: SharePartitionKey, { leaderEpoch, fromOffset = -1 }: { leaderEpoch: number; fromOffset?: number }) {
-    return this.#call(readState, key, { partition: key.partition, leaderEpoch, fromOffset })
+  read(key: SharePartitionKey, query: StateQuery) {
+    const { leaderEpoch, fromOffset = -1, logEpoch = -1, logEpochEnd = -1 } = query
+    return this.#call(readState, key, { partition: key.partition, leaderEpoch, fromOffset, logEpoch, logEpochEnd })
   }
 
   write(key: SharePartitionKey, write: StateWrite & { stateEpoch: number; leaderEpoch: number; createdMs?: number }) {
@@ -97,18 +102,19 @@ export class ShareStates {
   }
 
   /**
-   * Resolves to -1 if the share partition has no start offset, and to null if its coordinator does not tell at the
-   * first attempt.
+   * Resolves to 0 before the group's first fetch, to -1 if the share partition has no state, and to null if its
+   * coordinator does not tell at the first attempt.
    */
   async startOffsetOf(key: SharePartitionKey): Promise<number | null> {
     if (this.#options.image.topics.byName(SHARE_STATE_TOPIC) === undefined) return -1
-    const { errorCode, startOffset } = await this.#call(
+    const { errorCode, startOffset, stateEpoch } = await this.#call(
       readStateSummary,
       key,
       { partition: key.partition, leaderEpoch: -1 },
       0,
     )
-    return errorCode === ErrorCode.None ? startOffset : null
+    if (errorCode !== ErrorCode.None) return null
+    return stateEpoch > 0 ? Math.max(0, startOffset) : startOffset
   }
 
   beginClose(): void {

@@ -4,6 +4,7 @@
 
 import type { Clock } from '../../../base/lib/env.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { NO_EPOCH } from '../../../base/model/ids.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import type { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { PartitionResult as Page } from '../../../base/wire/generated/84-read-share-group-state.ts'
@@ -63,7 +64,7 @@ export class StateStore {
    * `latest`.
    */
   async load(reset: ShareGroupConfigs['autoOffsetReset'], proposed: () => number): Promise<LoadedState | number> {
-    let page = await this.#read(0)
+    let page = await this.#readFitted()
     if (page.errorCode !== ErrorCode.None) return this.#errorOf(page)
     this.#stateEpoch = page.stateEpoch
     this.#createdMs = page.createdMs
@@ -102,6 +103,22 @@ export class StateStore {
       createdMs: this.#createdMs,
     }
     return this.#errorOf(await this.#options.shareStates.write(this.#key, write))
+  }
+
+  /**
+   * Reads the first page. After an unclean election or a power cut, new records have offsets that the state knows as
+   * settled. So the coordinator first forgets all that lies behind the end of the state's epoch in this log.
+   */
+  async #readFitted(): Promise<Page> {
+    const { shareStates } = this.#options
+    const peeked = await shareStates.read(this.#key, { leaderEpoch: NO_EPOCH, fromOffset: Number.MAX_SAFE_INTEGER })
+    if (peeked.errorCode !== ErrorCode.None) return peeked
+    const { log } = this.#route
+    if (log?.partition.checkLeaderEpoch(this.#leaderEpoch) !== ErrorCode.None)
+      return { ...peeked, errorCode: ErrorCode.FencedLeaderEpoch }
+    const { logEpoch } = peeked
+    const logEpochEnd = log.leaderEpochs.endOf(logEpoch, log.endOffset)?.endOffset ?? log.endOffset
+    return shareStates.read(this.#key, { leaderEpoch: this.#leaderEpoch, fromOffset: 0, logEpoch, logEpochEnd })
   }
 
   #read(fromOffset: number): Promise<Page> {

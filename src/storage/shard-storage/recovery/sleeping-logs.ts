@@ -6,7 +6,7 @@
 //
 // Invariants: a sleeping log has no file. Its batches begin at offset 0, have no gaps, and belong to no transaction.
 // Every checkpoint base has them, so no journal file is kept for them.
-import type { TopicSettings } from '../../../base/config/topic-configs.ts'
+import { hasHold, type TopicSettings } from '../../../base/config/topic-configs.ts'
 import { Pieces } from '../../../base/memory/pieces.ts'
 import { batchBytes, batchLastOffset } from '../../../base/wire/record-batch.ts'
 import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
@@ -39,7 +39,7 @@ export function maySleep(
   { topic }: PartitionRoute,
   { durable, cleanupPolicy, retentionHold, tiering }: TopicSettings,
 ): boolean {
-  return durable && !tiering.isOn && !topic.isInternal && !cleanupPolicy.compact && retentionHold.groups.length === 0
+  return durable && !tiering.isOn && !topic.isInternal && !cleanupPolicy.compact && !hasHold(retentionHold)
 }
 
 export class SleepingLogs {

@@ -37,6 +37,8 @@ export class Stage implements ShareStateEffects {
   commitsAtOnce = true
   readonly #machine: ShareStateMachine
   readonly #results: (StateResult | undefined)[] = []
+  /** The metadata has this for every partition. */
+  leaderEpoch = 0
   #nowMs = 0
 
   constructor(
@@ -56,6 +58,7 @@ export class Stage implements ShareStateEffects {
       },
       memory: this.memory,
       partitionCountOf: (topicId) => this.partitionCounts.get(topicId) ?? 0,
+      leaderEpochOf: () => this.leaderEpoch,
       logEndOffset: () => log.length,
     })
     for (let at = logStart; at < log.length; at++) this.#machine.replay(log[at]!.key, log[at]!.value, at)
@@ -71,8 +74,8 @@ export class Stage implements ShareStateEffects {
     return this.call(initializeState, { partition, stateEpoch, startOffset })()?.errorCode
   }
 
-  read(partition: number, leaderEpoch = -1, fromOffset = -1) {
-    return this.call(readState, { partition, leaderEpoch, fromOffset })()
+  read(partition: number, leaderEpoch = -1, fromOffset = -1, { logEpoch = -1, logEpochEnd = -1 } = {}) {
+    return this.call(readState, { partition, leaderEpoch, fromOffset, logEpoch, logEpochEnd })()
   }
 
   write(partition: number, stateBatches: StateBatch[], fields = {}) {

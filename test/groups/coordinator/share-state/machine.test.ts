@@ -55,7 +55,7 @@ test('responses wait for the commit, and the writes that arrive meanwhile share 
   for (const partition of [0, 1, 2]) stage.initialize(partition)
   stage.commitsAtOnce = false
   const writes = [0, 1, 2].map((partition) => stage.beginWrite(partition, [range(1, 1)]))
-  const read = stage.call(readState, { partition: 2, leaderEpoch: -1, fromOffset: -1 })
+  const read = stage.call(readState, { partition: 2, leaderEpoch: -1, fromOffset: -1, logEpoch: -1, logEpochEnd: -1 })
   const errors = () => [...writes, read].map((result) => result()?.errorCode)
   stage.settle()
   expect(errors()).toEqual([None, undefined, undefined, undefined])
@@ -86,7 +86,7 @@ test('loaded records that the ISR may lack are not served before they are commit
   before.initialize(0)
   const stage = new Stage({}, { log: before.log, isCommitted: false })
   stage.commitsAtOnce = false
-  const read = stage.call(readState, { partition: 0, leaderEpoch: -1, fromOffset: -1 })
+  const read = stage.call(readState, { partition: 0, leaderEpoch: -1, fromOffset: -1, logEpoch: -1, logEpochEnd: -1 })
   expect(read()).toBe(undefined)
   stage.settle()
   expect(read()).toMatchObject({ errorCode: None, startOffset: 0 })
@@ -218,4 +218,22 @@ test.each([1, 2, 3])('every prefix of the log loads what was served, whatever wa
     expect([viewOf(loaded), loaded.memory.heldBytes]).toEqual([view, stage.memory.heldBytes])
   }
   expect(stage.logStart).toBeGreaterThan(50)
+})
+
+test('a state forgets what lies behind the end of its epoch in a new leader’s log, also after a load', () => {
+  const stage = new Stage()
+  stage.leaderEpoch = 3
+  stage.initialize(0, 1, 10)
+  expect(stage.read(0, -1, 0)).toMatchObject({ logEpoch: 3 })
+  stage.read(0, 4)
+  stage.write(0, [range(12, 13), range(15, 30)])
+
+  // A leader that has asked before the epoch changed knows nothing about it.
+  expect(stage.read(0, 5, 0, { logEpoch: 3, logEpochEnd: 0 })!.errorCode).toBe(FencedStateEpoch)
+  const kept = [range(12, 13), range(15, 19)]
+  expect(stage.read(0, 5, 0, { logEpoch: 4, logEpochEnd: 20 })).toMatchObject({ startOffset: 10, stateBatches: kept })
+  expect(stage.reloaded().read(0, -1, 0)).toMatchObject({ startOffset: 10, stateBatches: kept, logEpoch: 5 })
+
+  expect(stage.read(0, 6, 0, { logEpoch: 5, logEpochEnd: 7 })).toMatchObject({ startOffset: 7, stateBatches: [] })
+  expect(stage.reloaded().summary(0)).toMatchObject({ startOffset: 7, stateEpoch: 1, deliveryCompleteCount: 0 })
 })

@@ -23,6 +23,7 @@ function setUp(changes: object = {}) {
     error: ErrorCode.None as number,
     isDropped: false,
     controllerEpoch: 1,
+    holdingGroups: [] as string[],
     ensureSecret: undefined as (() => Promise<void>) | undefined,
     ...changes,
   }
@@ -75,7 +76,12 @@ function setUp(changes: object = {}) {
     authorizer: undefined,
     quotas: undefined,
     ensureSecret: state.ensureSecret,
-    settingsOf: () => ({ ...state, retentionMs: 1000, cleanupPolicy: { compact: false, delete: true } }),
+    settingsOf: () => ({
+      ...state,
+      retentionMs: 1000,
+      cleanupPolicy: { compact: false, delete: true },
+      retentionHold: { groups: [], unlimitedGroups: state.holdingGroups, bytes: 0, ms: 0 },
+    }),
     producer: {
       async produce(_topic, partition, records) {
         if (state.error === ErrorCode.None) seen.batches.push(records)
@@ -151,8 +157,18 @@ test("batches keep to the topic's limit, and a record beyond it goes without its
       .map(({ key }) => textOf(key) ?? '-')
       .join(''),
   ).toBe('k0k1k2k3k4-k6k7k8k9')
-  expect(seen.done).toEqual(['10-12', '13-15', '16-18', '19-19'])
+  expect(seen.done).toEqual(['10-12', '13-14', '15-17', '18-19'])
   expect(seen.warnings).toEqual([expect.stringContaining('offset 15 has no copy')])
+})
+
+test('a group that holds its topic keeps a record open until its letter has room for the value', async () => {
+  const { state, seen, append, retry } = setUp({ maxMessageBytes: 1000, holdingGroups: ['workers'] })
+  await append('14-16')
+  await retry(8)
+  expect([seen.done, seen.warnings[0]]).toEqual([['14-14'], "offset 15 exceeds the topic's max.message.bytes"])
+  state.maxMessageBytes = 10_000
+  await retry()
+  expect(seen.batches.flat().map(({ key }) => textOf(key))).toEqual(['k4', 'k5', 'k6'])
 })
 
 test.each([
