@@ -41,6 +41,21 @@ export function readAssignment(bytes: Uint8Array): ConsumerProtocolAssignment | 
   return readVersioned(bytes, readConsumerProtocolAssignment)
 }
 
+/**
+ * Returns whether one of the topics has a partition after the last that any of a group's assignments has. It returns
+ * false if an assignment cannot be decoded.
+ */
+export function hasOutgrown(assignments: Iterable<Uint8Array>, partitionCounts: ReadonlyMap<string, number>): boolean {
+  const outgrown = new Map([...partitionCounts].filter(([, count]) => count > 0))
+  for (const bytes of assignments) {
+    const assigned = bytes.length === 0 ? [] : readAssignment(bytes)?.assignedPartitions
+    if (assigned === undefined) return false
+    for (const { topic, partitions } of assigned)
+      if (outgrown.has(topic) && partitions.includes(outgrown.get(topic)! - 1)) outgrown.delete(topic)
+  }
+  return outgrown.size > 0
+}
+
 /** Encodes an assignment in the version of the member's subscription. */
 export function assignmentBytes(assignedPartitions: NamedPartitions[], subscription: Uint8Array): Uint8Array {
   const version = readVersioned(subscription, (_, found) => found) ?? 0

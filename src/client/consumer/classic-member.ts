@@ -10,10 +10,10 @@
 // Invariant: the member never joins while it owns a partition, because the join lets the group give that partition to
 // another member.
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { readAssignment, subscribedTopicsOf } from '../../base/wire/consumer-protocol.ts'
+import { hasOutgrown, readAssignment, subscribedTopicsOf } from '../../base/wire/consumer-protocol.ts'
 import type { JoinGroupResponseMember } from '../../base/wire/generated/11-join-group.ts'
 import type { NamedPartitions } from '../../base/wire/generated/consumer-protocol.ts'
-import { heartbeat, joinGroup, leaveGroup, syncGroup } from '../apis.ts'
+import { describeGroups, heartbeat, joinGroup, leaveGroup, syncGroup } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
 import type { TopicPartition } from '../partitions.ts'
 import type { CoordinatorConnection } from '../routing/coordinator-connection.ts'
@@ -54,7 +54,7 @@ const REJOIN_ERRORS: ReadonlySet<number> = new Set([
 /** The group's leader remembers what it has divided among the members, so that it notices added partitions. */
 interface AssignedTopics {
   readonly topics: ReadonlySet<string>
-  readonly partitionCount: number
+  readonly partitionsByTopic: ReadonlyMap<string, readonly number[]>
 }
 
 export class ClassicMember implements Member {
@@ -139,9 +139,23 @@ export class ClassicMember implements Member {
   async #hasPartitionCountChanged(coordinator: Client): Promise<boolean> {
     if (this.#assignedAsLeader === null) return false
 
-    const { topics, partitionCount } = this.#assignedAsLeader
-    const partitionsByTopic = await partitionsOf(coordinator, topics)
-    return countPartitions(partitionsByTopic) !== partitionCount
+    const { topics, partitionsByTopic } = this.#assignedAsLeader
+    return countPartitions(await partitionsOf(coordinator, topics)) !== countPartitions(partitionsByTopic)
+  }
+
+  /**
+   * The assignment that a static leader has skipped may be older than some partitions. A coordinator of Apache Kafka,
+   * or of the last release, does not notice that.
+   */
+  async #isKeptAssignmentOutgrown(coordinator: Client): Promise<boolean> {
+    const request = { groups: [this.#options.groupId], includeAuthorizedOperations: false }
+    const { errorCode, members } = (await coordinator.request(describeGroups, request)).groups[0]!
+    throwIfError(errorCode)
+    const counts = Array.from(this.#assignedAsLeader!.partitionsByTopic, ([topic, all]) => [topic, all.length] as const)
+    return hasOutgrown(
+      members.map(({ memberAssignment }) => memberAssignment),
+      new Map(counts),
+    )
   }
 
   /** Makes one attempt to join. `assignment` stays null if another one is needed. */
@@ -194,6 +208,8 @@ export class ClassicMember implements Member {
       assignments: joined.skipAssignment ? [] : assignments,
     })
     if (mustRejoinAfter(synced.errorCode)) return null
+    // A leader that joins again begins a rebalance.
+    if (isLeader && joined.skipAssignment && (await this.#isKeptAssignmentOutgrown(coordinator))) return null
     return readAssignment(synced.assignment)?.assignedPartitions ?? []
   }
 
@@ -205,7 +221,7 @@ export class ClassicMember implements Member {
     }))
     const topics = new Set(subscriptions.flatMap((subscription) => subscription.topics))
     const partitionsByTopic = await partitionsOf(coordinator, topics)
-    this.#assignedAsLeader = { topics, partitionCount: countPartitions(partitionsByTopic) }
+    this.#assignedAsLeader = { topics, partitionsByTopic }
 
     const assignments = assignRanges(subscriptions, partitionsByTopic)
     return Array.from(assignments, ([memberId, partitions]) => ({ memberId, assignment: encodeAssignment(partitions) }))

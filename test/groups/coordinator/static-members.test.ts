@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { assignmentBytes } from '../../../src/base/wire/consumer-protocol.ts'
 import { Bench, bytes, subscription } from './harness.ts'
 
 /** A stable group of a static leader `a-1` and a static follower `b-2`. */
@@ -195,7 +196,23 @@ test('a static consumer that returns with other topics causes a rebalance', () =
   const first = join('orders', 'refunds')
   bench.pass(3000)
   const { memberId, generationId } = bench.response(first)
-  bench.sync(memberId, generationId, {}, { groupInstanceId: 'one' })
+  const all = ['orders', 'refunds'].map((topic) => ({ topic, partitions: [0] }))
+  for (const { topic } of all) bench.partitionCounts.set(topic, 1)
+  bench.sync(memberId, generationId, { [memberId]: assignmentBytes(all, subscription()) }, { groupInstanceId: 'one' })
   const generations = [join('refunds', 'orders'), join('orders')].map((token) => bench.response(token).generationId)
   expect(generations).toEqual([generationId, generationId + 1])
+})
+
+test('a static leader that returns to a topic with more partitions causes a rebalance', () => {
+  const bench = new Bench()
+  const join = () => bench.join({ instance: 'one', protocols: { range: subscription('orders') } })
+  bench.partitionCounts.set('orders', 2)
+  const first = join()
+  bench.pass(3000)
+  const { memberId, generationId } = bench.response(first)
+  const assignment = assignmentBytes([{ topic: 'orders', partitions: [0, 1] }], subscription('orders'))
+  bench.sync(memberId, generationId, { [memberId]: assignment }, { groupInstanceId: 'one' })
+  expect(bench.response(join())).toMatchObject({ generationId, skipAssignment: true })
+  bench.partitionCounts.set('orders', 3)
+  expect(bench.response(join())).toMatchObject({ generationId: generationId + 1, skipAssignment: false })
 })

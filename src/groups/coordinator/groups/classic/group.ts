@@ -298,6 +298,11 @@ export class ClassicGroup extends Group {
     this.memory.add(this.#subscribedBytes)
   }
 
+  /** It is empty if the subscriptions are unknown. */
+  get knownTopics(): Iterable<string> {
+    return this.#subscribedTopics ?? []
+  }
+
   isSubscribedTo(topic: string): boolean {
     return this.#subscribedTopics?.has(topic) ?? this.usesConsumerProtocol
   }

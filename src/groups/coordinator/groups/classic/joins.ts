@@ -1,7 +1,7 @@
 // JoinGroup: decides whether a member may join, with which member id, and whether that starts a rebalance.
 
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
-import { subscribedTopicsOf } from '../../../../base/wire/consumer-protocol.ts'
+import { hasOutgrown, subscribedTopicsOf } from '../../../../base/wire/consumer-protocol.ts'
 import type {
   JoinGroupRequest,
   JoinGroupRequestProtocol,
@@ -162,11 +162,21 @@ export class Joins {
     const member = this.#replace(group, old, newId)
     this.#rebalances.update(group, member, request.protocols, request.rebalanceTimeoutMs, request.sessionTimeoutMs)
     this.#rebalances.wait(group, member, event)
-    if (group.state === 'Stable' && keepsTopics && group.selectProtocol() === group.protocolName)
-      this.#storeReplacement(event, group, member, old, oldLeaderId)
+    const isUnchanged = group.state === 'Stable' && keepsTopics && group.selectProtocol() === group.protocolName
+    if (isUnchanged && group.leaderId === newId && this.#hasUnassignedPartitions(group))
+      this.#rebalances.prepare(group, causeBy(member, 'join', 'partitions were added while it was away'))
+    else if (isUnchanged) this.#storeReplacement(event, group, member, old, oldLeaderId)
     else if (group.state === 'PreparingRebalance') this.#rebalances.completeIfAllJoined(group)
     else
       this.#rebalances.prepare(group, causeBy(member, 'join', 'it has replaced the static member with its instance id'))
+  }
+
+  /** Only the leader watches for added partitions, and after a restart it takes all that it finds for assigned. */
+  #hasUnassignedPartitions(group: ClassicGroup): boolean {
+    if (!group.usesConsumerProtocol) return false
+    const countOf = (topic: string) => this.#options.topics.shapeOf(topic)?.partitionCount ?? 0
+    const assignments = Array.from(group.members.values(), ({ assignment }) => assignment)
+    return hasOutgrown(assignments, new Map(Array.from(group.knownTopics, (topic) => [topic, countOf(topic)])))
   }
 
   /** Replaces a member, whose waiting requests get FENCED_INSTANCE_ID. */
