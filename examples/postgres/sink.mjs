@@ -11,20 +11,20 @@ const log = await connect({ bootstrap: process.env.MILLRACE_BOOTSTRAP ?? '127.0.
 
 async function load(topic, partition) {
   await database.query('INSERT INTO offsets VALUES ($1, $2, 0) ON CONFLICT DO NOTHING', [topic, partition])
-  const { rows } = await database.query('SELECT next FROM offsets WHERE topic = $1 AND partition = $2', [
+  const { rows } = await database.query('SELECT next, epoch FROM offsets WHERE topic = $1 AND partition = $2', [
     topic,
     partition,
   ])
-  return Number(rows[0].next)
+  return { next: Number(rows[0].next), epoch: rows[0].epoch }
 }
 
 // One statement is one transaction. It inserts nothing unless the stored offset is still `from`, which fences a former
 // owner.
-async function store({ topic, partition, from, next, records }) {
+async function store({ topic, partition, from, next, epoch, records }) {
   const { rowCount } = await database.query(
-    `WITH moved AS (UPDATE offsets SET next = $4 WHERE topic = $1 AND partition = $2 AND next = $3 RETURNING 1)
-     INSERT INTO orders SELECT unnest($5::bytea[]) FROM moved`,
-    [topic, partition, from, next, records.map(({ value }) => value)],
+    `WITH moved AS (UPDATE offsets SET next = $4, epoch = $5 WHERE topic = $1 AND partition = $2 AND next = $3 RETURNING 1)
+     INSERT INTO orders SELECT unnest($6::bytea[]) FROM moved`,
+    [topic, partition, from, next, epoch, records.map(({ value }) => value)],
   )
   if (rowCount === 0) throw new Error(`the stored offset is no longer ${from}`)
 }

@@ -1,3 +1,3 @@
-CREATE TABLE offsets (topic text, partition integer, next bigint NOT NULL, PRIMARY KEY (topic, partition));
+CREATE TABLE offsets (topic text, partition integer, next bigint NOT NULL, epoch text, PRIMARY KEY (topic, partition));
 CREATE TABLE orders (value bytea);
 CREATE TABLE passed (topic text, partition integer, "offset" bigint, reason text);

@@ -23,8 +23,8 @@ export async function offsetsAt(
   }))
   const response = await broker.request(listOffsets, { replicaId, isolationLevel, topics, timeoutMs })
   return response.topics.flatMap(({ name: topic, partitions }) =>
-    partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp, facts }) => {
-      return { topic, partition, errorCode, offset, timestamp, ...(facts !== undefined && { facts }) }
+    partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp, leaderEpoch, facts }) => {
+      return { topic, partition, errorCode, offset, timestamp, leaderEpoch, ...(facts !== undefined && { facts }) }
     }),
   )
 }

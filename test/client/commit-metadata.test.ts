@@ -49,7 +49,7 @@ test('a record that has replaced a finished one after a truncation is handled', 
       { baseOffset, leaderEpoch },
     )
   work.inherit([{ start: 1, end: 9, epoch: 0 }])
-  work.add({ batches: [two(0, 0), two(2, 1)], startOffset: 0, endOffset: 4, bytes: 1 })
+  work.add({ batches: [two(0, 0), two(2, 1)], startOffset: 0, endOffset: 4, endEpoch: 1, bytes: 1 })
   expect([work.take(), work.take(), work.take(), work.take()].map((task) => task?.offsetToReport)).toEqual([
     0,
     2,

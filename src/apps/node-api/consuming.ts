@@ -10,6 +10,7 @@ import { type ConsumedRecord, Delivered, type DeliveredRecord } from './delivere
 import type { Delivery } from './delivery.ts'
 import { GROUP_OPTIONS, type GroupOptions, type Handling, joinGroup, type StoredOffsets } from './group-member.ts'
 import { type Handler, memberSettings } from './member-options.ts'
+import { epochText } from './stored-positions.ts'
 import { handleChannel, traceHandler } from './tracing.ts'
 import type { Decode } from './values.ts'
 
@@ -25,12 +26,14 @@ export interface ConsumedBatch<Value = Buffer> extends Delivery {
   /** At least one record, in the order of their offsets. */
   readonly records: readonly DeliveredRecord<Value>[]
   /**
-   * With `offsets`, what must be stored now: the result of `load`, or the last batch's `next`. Otherwise the first
+   * With `offsets`, what must be stored now: the `next` of `load`, or that of the last batch. Otherwise the first
    * record's offset.
    */
   readonly from: number
   /** The offset to resume at after this batch. */
   readonly next: number
+  /** A text to store with `next`. It tells a later consumer whether the log before that offset is still the same. */
+  readonly epoch: string
   /**
    * Counts this record and all before it as finished, even if the handler throws later. They are committed while it
    * runs, and its time limit counts anew.
@@ -123,6 +126,7 @@ function batchOf(
     records,
     from: partition.stored ?? first.offset,
     next,
+    epoch: epochText(partition, attempt.task.epoch),
     deliveryCount: first.deliveryCount,
     finish(record) {
       if (!call.isRunning || !call.has(first.offset)) return

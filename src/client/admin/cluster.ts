@@ -30,6 +30,7 @@ export interface FoundOffset extends PartitionResult {
   readonly offset: number
   /** The timestamp of ListOffsets' response. */
   readonly timestamp?: number
+  readonly leaderEpoch?: number
 }
 
 /** The producer states that a partition holds. */

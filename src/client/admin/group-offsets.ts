@@ -1,6 +1,8 @@
 // Resets and deletes the committed offsets of a group, which must not be consuming them.
 
+import { Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { NO_EPOCH } from '../../base/model/ids.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import { offsetDelete } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
@@ -10,6 +12,7 @@ import { type Cluster, chosenPartitions } from './cluster.ts'
 import { groupErrorLines, throwIfGroupError } from './errors.ts'
 import { ADMIN_FEATURES } from './features.ts'
 import { committedOffsetsAt, describeAt } from './groups.ts'
+import { deniedAmong } from './own-rights.ts'
 import { alterShareOffsets, deleteShareOffsets, shareOffsetsOf } from './share-groups.ts'
 
 /** `timestamp` is a time, or a special value of ListOffsets such as EARLIEST. */
@@ -21,7 +24,10 @@ export interface OffsetReset extends TopicPartition {
   readonly newOffset: number
 }
 
-/** With `createsShareGroup`, a group that does not exist becomes a share group. */
+/**
+ * Changes no offset unless it can plan all, because a repeat would shift the others twice. With `createsShareGroup`, a
+ * group that does not exist becomes a share group.
+ */
 export async function resetOffsets(
   cluster: Cluster,
   groupId: string,
@@ -48,12 +54,23 @@ export async function resetOffsets(
   const current = partitions.map((each) => ({ ...each, currentOffset: committed.get(nameOf(each)) ?? null }))
   const planned = await planOf(cluster, current, to)
   errors.push(...planned.errors)
+  const topics = [...new Set(partitions.map(({ topic }) => topic))]
+  // The coordinator would take the offsets of the other topics.
+  if (!isDryRun && topics.length > 1)
+    for (const topic of await deniedAmong(coordinator, Operation.Read, ResourceType.Topic, topics))
+      errors.push(...groupErrorLines(topic, ErrorCode.TopicAuthorizationFailed))
+  if (errors.length > 0) {
+    if (planned.resets.length > 0)
+      errors.push('no offset was changed: to change the others, name only their partitions')
+    return { value: { group: groupId, isDryRun, partitions: [] }, errors }
+  }
   let { resets } = planned
   if (!isShareGroup)
     for (const feature of ADMIN_FEATURES) await feature.validateReset?.(coordinator, groupId, resets, offsets)
   if (!isDryRun && resets.length > 0) {
     const store = isShareGroup || createsShareGroup ? alterShareOffsets : commitOffsets
-    const failed = failuresIn(await store(coordinator, groupId, resets))
+    const withEpochs = resets.map((each) => ({ ...each, epoch: planned.epochs.get(nameOf(each)) ?? NO_EPOCH }))
+    const failed = failuresIn(await store(coordinator, groupId, withEpochs))
     errors.push(...failed.lines)
     resets = resets.filter((reset) => !failed.names.has(nameOf(reset)))
   }
@@ -84,12 +101,15 @@ export async function deleteOffsets(cluster: Cluster, groupId: string, choices: 
   return { value: { group: groupId, deleted }, errors: [...errors, ...failed.lines] }
 }
 
-/** Computes the new offsets, clamped to the range from the log start offset to the high watermark. */
+/**
+ * Computes the new offsets, clamped to the range from the log start offset to the high watermark. Each gets its
+ * leader's epoch, by which a consumer notices that the log was truncated since.
+ */
 async function planOf(
   cluster: Cluster,
   partitions: readonly Omit<OffsetReset, 'newOffset'>[],
   to: NewOffset,
-): Promise<{ resets: OffsetReset[]; errors: string[] }> {
+): Promise<{ resets: OffsetReset[]; epochs: ReadonlyMap<string, number | undefined>; errors: string[] }> {
   const [earliest, latest, timed] = await Promise.all([
     cluster.offsets(partitions, EARLIEST),
     cluster.offsets(partitions, LATEST),
@@ -105,7 +125,7 @@ async function planOf(
     else if (wanted === null) errors.push(`${nameOf(each)}: there is no committed offset to shift`)
     else resets.push({ ...each, newOffset: Math.max(earliest[row]!.offset, Math.min(wanted, end)) })
   }
-  return { resets, errors }
+  return { resets, epochs: new Map(latest.map((each) => [nameOf(each), each.leaderEpoch])), errors }
 }
 
 /** Returns null if there is no committed offset to shift. A time after the last record yields the end offset. */

@@ -24,7 +24,7 @@ import { type Client, hasCode, throwIfError } from '../client.ts'
 import { type FinishedRange, metadataOfNotes, notesOfMetadata } from '../commit-metadata.ts'
 import { ConnectionError } from '../connection.ts'
 import { FIXED_BACKOFF_MS } from '../handling/outcome.ts'
-import { stableOffsetsOf } from '../offset-requests.ts'
+import { fetchOffsets, stableOffsetsOf } from '../offset-requests.ts'
 import { nameOf } from '../partitions.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
 import { BACKOFF_MS, Failures, ignoreTransient, isTransient, pause } from '../routing/retries.ts'
@@ -37,7 +37,7 @@ import type { Member, MemberPartition } from './member.ts'
 import { commitAsMember, type OffsetToCommit } from './member-commits.ts'
 import { PartitionOrigins } from './partition-origins.ts'
 import type { DecodedRecord } from './partition-work.ts'
-import type { OffsetSpec } from './positions.ts'
+import type { OffsetAndEpoch, OffsetSpec } from './positions.ts'
 import type { Reading } from './reading.ts'
 import { type Hooks, RebalanceHooks } from './rebalance-hooks.ts'
 import { PendingSeeks } from './seeks.ts'
@@ -59,13 +59,15 @@ const OUTDATED_MEMBER_ERRORS: ReadonlySet<number> = new Set([
 const DELETED_TOPIC_ERRORS: ReadonlySet<number> = new Set([ErrorCode.UnknownTopicId, ErrorCode.UnknownTopicOrPartition])
 
 /** A loader resolves to the offset that the program has stored for a partition. */
-type OffsetLoader<Decoded extends DecodedRecord> = (partition: AssignedPartition<Decoded>) => Promise<number>
+type OffsetLoader<Decoded extends DecodedRecord> = (partition: AssignedPartition<Decoded>) => Promise<OffsetAndEpoch>
 
 export interface GroupReadingOptions<Decoded extends DecodedRecord> {
   readonly groupId: string
   readonly instanceId?: string | undefined
   /** This is the subscription. With a pattern, its owner adds and removes topics while the member runs. */
   readonly topics: Topics
+  /** Returns whether a topic is in the subscription only because a pattern matches it. */
+  readonly isMatched?: (topic: string) => boolean
   /** By default the member tries the consumer protocol, and falls back if the broker or the group refuses that. */
   readonly protocol?: 'consumer' | 'classic' | undefined
   readonly rebalanceTimeoutMs: number
@@ -107,6 +109,8 @@ export class GroupReading<Decoded extends DecodedRecord> {
   readonly #loading = new WeakSet<AssignedPartition<Decoded>>()
   /** This becomes false if the coordinator finds the metadata of a commit too large. */
   #mayCommitNotes = true
+  /** Only a member that begins at the end has to know what its group has read before. */
+  #needsEarlierCommits: boolean
   #lastCommit: Promise<unknown> = Promise.resolve()
   /** Setting one of these two times to 0 makes the next step commit, or send a heartbeat. */
   #nextCommitMs = 0
@@ -118,6 +122,7 @@ export class GroupReading<Decoded extends DecodedRecord> {
     this.#options = options
     this.#seeks = new PendingSeeks(reading.options.isolation)
     this.#origins = new PartitionOrigins(topics)
+    this.#needsEarlierCommits = reading.options.start === 'end'
     this.#events = new AssignmentEvents({ onChange, beforeRevoked: (name) => this.#dropSeek(name) })
     this.#hooks = new RebalanceHooks(reading, options.hooks ?? { onHookError() {} })
 
@@ -288,6 +293,7 @@ export class GroupReading<Decoded extends DecodedRecord> {
   }
 
   async #step(): Promise<void> {
+    if (this.#needsEarlierCommits && !this.#reading.stopped.aborted) await this.#learnEarlierCommits()
     this.#dropFormerTopics()
     try {
       await this.#commitAndRelease()
@@ -300,6 +306,17 @@ export class GroupReading<Decoded extends DecodedRecord> {
     if (load === undefined) return this.#beginAtCommittedOffsets()
     // The loads are not awaited, so that the program's database cannot delay a heartbeat.
     for (const partition of this.#partitionsAwaitingOffset) this.#beginAtStoredOffset(partition, load)
+  }
+
+  /** This comes before the join, so the first commits of members that start together do not count as earlier. */
+  async #learnEarlierCommits(): Promise<void> {
+    await this.coordinator.request(async (coordinator) => {
+      const { errorCode, offsets } = (await fetchOffsets(coordinator, [this.groupId]))[0]!
+      if (errorCode !== ErrorCode.GroupIdNotFound) throwIfError(errorCode)
+      const committed = offsets.filter(({ offset }) => offset >= 0)
+      this.#origins.learnEarlierCommits(committed, this.#options.isMatched ?? (() => false), coordinator.isMillrace)
+    })
+    this.#needsEarlierCommits = false
   }
 
   /**
@@ -445,8 +462,9 @@ export class GroupReading<Decoded extends DecodedRecord> {
     this.#loading.add(partition)
     while (!partition.isStopping) {
       try {
-        partition.stored = await load(partition)
-        this.#reading.begin(partition, { committed: partition.stored, storedFor: partition.name })
+        const { offset, epoch } = await load(partition)
+        partition.stored = offset
+        this.#reading.begin(partition, { committed: offset, epoch, storedFor: partition.name })
         return
       } catch (error) {
         await this.#reading.report(error, partition, null)

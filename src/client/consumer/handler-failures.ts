@@ -203,6 +203,7 @@ function lastDecidedOf<Decoded extends DecodedRecord>({ task, call }: Attempt<De
  * handler runs, or its commit could overwrite a transaction's later one. So the partition is stopped for that commit.
  */
 function restartAfter<Decoded extends DecodedRecord>(partition: AssignedPartition<Decoded>, record: Decoded): void {
-  partition.resumeOverride = { offset: Math.max(record.offset + 1, partition.transactionOffset), epoch: NO_EPOCH }
+  const epoch = partition.position?.lastEpoch ?? NO_EPOCH
+  partition.resumeOverride = { offset: Math.max(record.offset + 1, partition.transactionOffset), epoch }
   partition.isStopping = true
 }

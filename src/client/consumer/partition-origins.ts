@@ -7,10 +7,11 @@
 //    still the same as then. The member's last commit may have been refused in a rebalance, and the records since the
 //    commit before would otherwise be handled twice.
 // 3. The group's committed offset.
-// 4. The log start, if the partition was added while the consumer ran. A consumer that begins at the end would
-//    otherwise miss what was written before it noticed the partition.
+// 4. The log start, if the partition was added while the consumer ran, or since its group last did. A consumer that
+//    begins at the end would otherwise miss what was written before it noticed the partition.
 // 5. The start of the consumer's range, which corresponds to Kafka's `auto.offset.reset`.
 import type { FinishedRange } from '../commit-metadata.ts'
+import type { TopicPartition } from '../partitions.ts'
 import type { Topics } from '../routing/topic-leaders.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
 import type { Origin } from './partition-position.ts'
@@ -29,12 +30,33 @@ interface ReleasedPartition {
 }
 
 export class PartitionOrigins<Decoded extends DecodedRecord> {
-  /** This has the number of partitions that each topic had when the consumer began, by topic id. */
+  /** This has the number of partitions that each topic had when the consumer or its group began, by topic id. */
   readonly #initialPartitionCounts = new Map<string, number>()
   readonly #releasedByName = new Map<string, ReleasedPartition>()
+  readonly #topics: Topics
 
   constructor(topics: Topics) {
+    this.#topics = topics
     for (const { topicId, partitionCount } of topics.values()) this.#initialPartitionCounts.set(topicId, partitionCount)
+  }
+
+  /**
+   * A group commits the partitions that it begins at once. So what a group with commits lacks has come since: a topic
+   * that a pattern matches, or the last partitions of any topic. A coordinator of millrace gives the latter an offset.
+   */
+  learnEarlierCommits(
+    committed: readonly TopicPartition[],
+    isMatched: (topic: string) => boolean,
+    startsAddedPartitions: boolean,
+  ): void {
+    if (committed.length === 0) return
+    const counts = new Map<string, number>()
+    for (const { topic, partition } of committed) counts.set(topic, Math.max(counts.get(topic) ?? 0, partition + 1))
+    for (const { topic, topicId } of this.#topics.values()) {
+      const count = counts.get(topic)
+      if (count === undefined ? isMatched(topic) : !startsAddedPartitions)
+        this.#initialPartitionCounts.set(topicId, count ?? 0)
+    }
   }
 
   /** Remembers how far a partition has come that is being released, in case it returns. */

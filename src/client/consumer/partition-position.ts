@@ -7,15 +7,19 @@
 //
 // The position runs ahead of the handlers. `PartitionWork` knows which of the fetched records are finished.
 //
-// Invariant: every record before `offset` was fetched, was not asked for, or was reported to the user as gone. So the
-// consumer never skips a record silently.
+// Invariants:
+// - Every record before `offset` was fetched, was not asked for, or was reported to the user as gone. So the consumer
+//   never skips a record silently.
+// - A position has a leader epoch from the start, so a truncation is noticed also before its first record.
 import { assert } from '../../base/lib/assert.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
 import type { FinishedRange } from '../commit-metadata.ts'
 import type { BatchesEnd } from '../fetched-batches.ts'
 import { OffsetOutOfRangeError } from '../log/errors.ts'
-import type { Notify } from '../routing/retries.ts'
 import type { OffsetSpec, PartitionBounds } from './positions.ts'
+
+/** With `isLoss`, the log no longer has records that were asked for, or that were read. */
+export type PositionNotice = (message: string, isLoss: boolean) => void
 
 /** An origin says where a newly assigned partition begins. */
 export type Origin =
@@ -51,16 +55,20 @@ export class PartitionPosition {
   /** This is the next offset to fetch. It is null until the first `locate`, and never again afterwards. */
   offset: number | null = null
   /**
-   * This is the leader epoch of the batch before `offset`. Each fetch carries it, so that the leader can tell if its
-   * log has lost records that were fetched (KIP-320).
+   * This is the leader epoch of the batch before `offset`, or the one in which the position was located. Each fetch
+   * carries it, so that the leader can tell if its log has lost records before the position (KIP-320).
    */
   lastEpoch = NO_EPOCH
   /** While this is true, the fetcher has to call `locate` before it fetches. */
   needsBounds = true
+  /** The user has asked to start at this time in the future. Records are dropped until one has it or a later one. */
+  awaitedMs: number | null = null
   readonly #origin: Exclude<Origin, SeekOrigin>
   /** This is true if the consumer stops at the end that it first finds, instead of waiting for new records. */
   readonly #untilEnd: boolean
-  readonly #notify: Notify
+  readonly #notify: PositionNotice
+  /** The position is a committed offset that no response to a fetch has confirmed yet. */
+  #isUnconfirmed = false
   /** The first `locate` has chosen this offset. Only `progress` needs it. */
   #initialOffset = 0
   /**
@@ -70,7 +78,7 @@ export class PartitionPosition {
   #skipUntilOffset = 0
   #endOffset = Number.POSITIVE_INFINITY
 
-  constructor(origin: Origin, untilEnd: boolean, notify: Notify) {
+  constructor(origin: Origin, untilEnd: boolean, notify: PositionNotice) {
     if (typeof origin === 'object' && 'seekTarget' in origin) {
       // The bounds will have the seek's offset as their `start`, so from here on a seek is treated like `from`.
       this.seekTarget = origin.seekTarget
@@ -101,7 +109,7 @@ export class PartitionPosition {
 
   /** This is true when nothing is left to fetch. */
   get isDone(): boolean {
-    return this.offset !== null && this.firstWantedOffset >= this.#endOffset
+    return this.offset !== null && !this.#isUnconfirmed && this.firstWantedOffset >= this.#endOffset
   }
 
   /**
@@ -109,7 +117,7 @@ export class PartitionPosition {
    * because a group that resumed there would get records from before the start that the user has asked for.
    */
   get committable(): number | null {
-    if (this.offset === null || this.offset < this.#skipUntilOffset) return null
+    if (this.offset === null || this.offset < this.#skipUntilOffset || this.awaitedMs !== null) return null
     return this.offset
   }
 
@@ -128,27 +136,42 @@ export class PartitionPosition {
     const checkable = isFirst ? this.#commitThatLeaderCanCheck(bounds) : null
     let offset = checkable === null ? this.#uncheckedOffset(bounds) : checkable.committed
     if (offset < logStart) {
-      this.#notify(`offsets ${offset} to ${logStart - 1} are deleted: resuming at ${logStart}`)
+      this.#notify(`offsets ${offset} to ${logStart - 1} are deleted: resuming at ${logStart}`, true)
       offset = logStart
     }
 
     this.offset = offset
-    this.lastEpoch = checkable?.epoch ?? NO_EPOCH
+    this.lastEpoch = checkable?.epoch ?? bounds.epoch
+    this.#isUnconfirmed = checkable !== null
     this.needsBounds = false
-    if (offset > highWatermark && checkable === null) this.truncate(highWatermark, NO_EPOCH)
+    if (offset > highWatermark && checkable === null) this.truncate(highWatermark, bounds.epoch)
 
     if (!isFirst) return
     this.#initialOffset = offset
     if (this.#untilEnd) this.#setEndOffset(bounds)
   }
 
+  /** The leader has responded to a fetch at this position, and has found no truncation. */
+  confirm(): void {
+    this.#isUnconfirmed = false
+  }
+
+  /** The record at this offset is the first with the awaited time. */
+  beginAt(offset: number): void {
+    this.awaitedMs = null
+    this.#skipUntilOffset = offset
+  }
+
   /** Records that the log has lost its records from `offset` on, as after an unclean leader election. */
   truncate(offset: number, epoch: number): void {
     if (offset < this.locatedOffset) {
-      this.#notify(`the log was truncated to offset ${offset}, after it was read up to ${this.offset}: resuming there`)
+      this.#notify(
+        `the log was truncated to offset ${offset}, after it was read up to ${this.offset}: resuming there`,
+        true,
+      )
       this.offset = offset
-      // The log may never grow back to the end that was found before.
-      if (this.#untilEnd) this.#endOffset = Math.min(this.#endOffset, offset)
+      // The log may never grow back to an end that was found before the truncation.
+      if (this.#untilEnd && !this.#isUnconfirmed) this.#endOffset = Math.min(this.#endOffset, offset)
     }
     this.lastEpoch = epoch
   }
@@ -156,8 +179,7 @@ export class PartitionPosition {
   /** Advances past fetched batches, including transaction markers and aborted records, but not past `endOffset`. */
   advance({ nextOffset, leaderEpoch }: BatchesEnd): void {
     this.offset = Math.max(this.locatedOffset, Math.min(nextOffset, this.#endOffset))
-    // The epoch is that of the last batch, so it fits only a position directly after that batch.
-    this.lastEpoch = this.offset === nextOffset ? leaderEpoch : NO_EPOCH
+    this.lastEpoch = leaderEpoch
   }
 
   /**
@@ -166,16 +188,13 @@ export class PartitionPosition {
    * A committed offset past the high watermark need not be wrong, because the high watermark of a new leader may lag.
    * Resetting it at once could skip or repeat many records. If it has a leader epoch, the leader can judge it: the
    * fetch succeeds, or says where the log has diverged, or is out of range. Only the last case resets the offset.
-   *
-   * A consumer that stops at the end would send no fetch from past the end, so it cannot leave that to the leader.
    */
-  #commitThatLeaderCanCheck({ logStart, highWatermark }: PartitionBounds): CommittedOrigin | null {
+  #commitThatLeaderCanCheck({ logStart }: PartitionBounds): CommittedOrigin | null {
     const origin = this.#origin
     if (typeof origin !== 'object') return null
 
     const { committed, epoch = NO_EPOCH } = origin
-    const willBeFetched = committed >= logStart && (committed <= highWatermark || !this.#untilEnd)
-    return epoch !== NO_EPOCH && willBeFetched ? origin : null
+    return epoch !== NO_EPOCH && committed >= logStart ? origin : null
   }
 
   /** Returns the offset to go on at. The caller still has to move it into the log. */
@@ -189,16 +208,18 @@ export class PartitionPosition {
 
   #offsetOfOrigin(bounds: PartitionBounds): number {
     const origin = this.#origin
-    if (origin === 'added') return bounds.logStart
-    if (origin === 'from') return this.#beginAtRangeStart(bounds)
+    if (origin === 'added' && bounds.awaitedMs === undefined) return bounds.logStart
+    if (typeof origin === 'string') return this.#beginAtRangeStart(bounds)
     return this.#resumeAtCommitted(origin, bounds)
   }
 
-  #beginAtRangeStart({ start, highWatermark }: PartitionBounds): number {
+  #beginAtRangeStart({ start, highWatermark, awaitedMs }: PartitionBounds): number {
+    // A seek has to end in an offset that can be committed.
+    if (this.seekTarget === undefined) this.awaitedMs = awaitedMs ?? null
     if (start <= highWatermark) return start
 
     const consequence = this.#untilEnd ? 'there is no' : 'waiting for'
-    this.#notify(`it ends at offset ${highWatermark}: ${consequence} offset ${start}`)
+    this.#notify(`it ends at offset ${highWatermark}: ${consequence} offset ${start}`, false)
     this.#skipUntilOffset = start
     return highWatermark
   }
@@ -211,14 +232,17 @@ export class PartitionPosition {
 
     // The range's start plays the part of `auto.offset.reset` in Kafka's consumers.
     const resetOffset = Math.min(start, highWatermark)
-    this.#notify(`the committed offset ${committed} is past the end, ${highWatermark}: resuming at ${resetOffset}`)
+    this.#notify(
+      `the committed offset ${committed} is past the end, ${highWatermark}: resuming at ${resetOffset}`,
+      true,
+    )
     return resetOffset
   }
 
-  #setEndOffset({ highWatermark, end, until = end }: PartitionBounds): void {
-    this.#endOffset = Math.min(end, until)
-
-    const endsAtOpenTransaction = end < highWatermark && end <= until
-    if (endsAtOpenTransaction) this.#notify(`a transaction is open: reading ends before it, at offset ${end}`)
+  #setEndOffset({ highWatermark, end, until = highWatermark }: PartitionBounds): void {
+    // Committed records may follow those of an open transaction, so its end is waited for.
+    this.#endOffset = Math.min(highWatermark, until)
+    if (Math.max(end, this.firstWantedOffset) < this.#endOffset && end < highWatermark)
+      this.#notify(`waiting for the transaction that is open at offset ${end}`, false)
   }
 }

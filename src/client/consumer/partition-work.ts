@@ -43,7 +43,8 @@ const MALFORMED = -1
  * The order says which records of a partition wait for each other, and so what a task is:
  * - `partition`: A task has the records of a few batches, and only one task runs at a time.
  * - `key`: Each record is a task. It waits only for earlier records with its key, and for none if it has no key.
- * - `batch`: A task has all that is fetched, up to `DECOMPRESSED_BYTES_MAX`, and only one task runs at a time.
+ * - `batch`: A task has all that is fetched of one leader epoch, up to `DECOMPRESSED_BYTES_MAX`, and only one task runs
+ *   at a time.
  */
 export type HandlerOrder = 'partition' | 'key' | 'batch'
 
@@ -55,6 +56,8 @@ export interface FetchedChunk {
   readonly startOffset: number
   /** This is the fetch position after the chunk. The last batch may have records from here on, which are dropped. */
   readonly endOffset: number
+  /** This is the leader epoch of `endOffset`. */
+  readonly endEpoch: number
   /** The chunk counts as this much memory. */
   readonly bytes: number
 }
@@ -74,7 +77,7 @@ export type BatchDecoder<Decoded> = (records: Decoded[], batch: Uint8Array) => v
  */
 export class Task<Decoded extends DecodedRecord> {
   readonly records: Decoded[]
-  /** This is the leader epoch of the first record. Only with the order `batch` can later records have another. */
+  /** This is the leader epoch of all of the records, and it fits `next` too. */
   readonly epoch: number
 
   // The code that runs the handler writes the following fields.
@@ -254,7 +257,8 @@ export class PartitionWork<Decoded extends DecodedRecord> {
         this.#chunks.shift()
         this.#batchIndex = 0
         chunkBytes += chunk.bytes
-        nextOffset = chunk.endOffset
+        nextOffset =
+          chunk.endEpoch === epoch ? chunk.endOffset : Math.min(chunk.endOffset, batchLastOffset(view, 0) + 1)
       }
     } while (this.#mayDecode)
     this.heldBytes += decompressedBytes
@@ -272,11 +276,10 @@ export class PartitionWork<Decoded extends DecodedRecord> {
 
   /**
    * Returns whether another batch may join the `recordCount` records that are decoded. They get one leader epoch for
-   * their commits, so another epoch ends them. The order `batch` accepts that inaccuracy to hand over all that it has.
+   * their commits, so another epoch ends them.
    */
   #mayAddBatch(recordCount: number, epoch: number, batchEpoch: number): boolean {
-    if (this.#order === 'batch') return true
-    return batchEpoch === epoch && recordCount < DECODED_TOGETHER_RECORDS
+    return batchEpoch === epoch && (this.#order === 'batch' || recordCount < DECODED_TOGETHER_RECORDS)
   }
 
   /**

@@ -100,6 +100,8 @@ export class Reading<Decoded extends DecodedRecord> {
   readonly stopped: AbortSignal = this.#stopController.signal
   /** This counts the records that handlers have finished. */
   handledCount = 0
+  /** Records were deleted before they were read, or truncated afterwards. */
+  hasLoss = false
 
   readonly failures: HandlerFailures<Decoded>
   readonly #fetcher: Fetcher<Decoded>
@@ -200,7 +202,10 @@ export class Reading<Decoded extends DecodedRecord> {
     if (partition.isStopping) return
 
     const { untilEnd, router, onJump = router.notify } = this.options
-    const notify = (message: string) => onJump(`${partition.name}: ${message}`)
+    const notify = (message: string, isLoss: boolean) => {
+      this.hasLoss ||= isLoss
+      onJump(`${partition.name}: ${message}`)
+    }
     partition.position = new PartitionPosition(origin, untilEnd, notify)
     if (typeof origin === 'object' && 'finished' in origin) partition.work.inherit(origin.finished ?? [])
     this.#fetcher.add(partition, partition.position)

@@ -20,7 +20,7 @@
 // Invariants:
 // - A partition's latest seek wins. Stage 1 always has the latest, so it is consulted first.
 // - In stage 1 nothing is committed for the partition. A handler that seeks back and returns has not done its records.
-import { NO_EPOCH, NO_OFFSET } from '../../base/model/ids.ts'
+import { NO_OFFSET } from '../../base/model/ids.ts'
 import { ignoreTransient } from '../routing/retries.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
 import type { DecodedRecord } from './partition-work.ts'
@@ -90,8 +90,7 @@ export class PendingSeeks<Decoded extends DecodedRecord> {
     if (target === undefined) return
 
     const range = { start: target, isolation: this.#isolation }
-    const offset = await offsetWithinLog(partition.leaders, partition.partition, range)
-    partition.resumeOverride = { offset, epoch: NO_EPOCH }
+    partition.resumeOverride = await offsetWithinLog(partition.leaders, partition.partition, range)
     // This forces the commit even if the member has last committed the same offset, because a transaction may have
     // committed another since.
     partition.committedOffset = NO_OFFSET

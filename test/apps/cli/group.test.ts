@@ -181,12 +181,13 @@ test('single partitions are reset, and a reset creates a group that does not exi
   expect(await committed('born')).toEqual([[1, 2]])
   expect(await millrace('group reset-offsets born --topic orders --topic lost --topic orders:7 --shift-by 1')).toEqual([
     'exit 1',
-    'TOPIC   PARTITION  CURRENT OFFSET  NEW OFFSET',
-    'orders          1               2           3',
+    'TOPIC  PARTITION  CURRENT OFFSET  NEW OFFSET',
     '! millrace: lost: there is no such partition (UNKNOWN_TOPIC_OR_PARTITION)',
     '! millrace: orders-7: there is no such partition (UNKNOWN_TOPIC_OR_PARTITION)',
     '! millrace: orders-0: there is no committed offset to shift',
+    '! millrace: no offset was changed: to change the others, name only their partitions',
   ])
+  expect(await millrace('group reset-offsets born --topic orders:1 --shift-by 1')).toContain('exit 0')
   expect(await committed('born')).toEqual([[1, 3]])
 })
 

@@ -1,6 +1,7 @@
 // The network client together with the brokers' other features.
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import type { StoredPosition } from '../../../src/index.ts'
 import { millraceCommand, startBroker } from '../../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { killNodes } from '../../kit/node-process.ts'
@@ -34,7 +35,7 @@ test('a producer, both kinds of consumer and a worker use an added partition fro
     )
   log.work({ group: 'workers', topics, config: EARLIEST }, ({ partition }) => seen.add(`worker ${partition}`))
   await until(() => fill(topic, 1).then(() => seen.size === 3))
-  await millrace('topic alter grown --partitions 2')
+  await millrace('topic alter grown --partitions 2 --force')
   await fill(await log.topic('grown', { partitions: 2 }), 1, 1)
   await expect.poll(() => seen.size).toBe(6)
 })
@@ -50,13 +51,19 @@ test('reading a deleted topic fails, and only a send brings it back', async () =
   expect(await valuesIn(topic)).toEqual(['again'])
 })
 
-test('after an unclean election a group resumes where the logs differ, not at the start or past new records', async () => {
+test('after an unclean election every stored position resumes where the logs differ, not at the start or past new records', async () => {
   const { log, notices } = await open()
   const config = { 'unclean.leader.election.enable': true, 'min.insync.replicas': 1 }
   const topic = await log.topic('truncated', { partitions: 1, replicas: 2, config })
-  const readTo = async (last: number) => {
+  const topics = ['truncated']
+  let stored: StoredPosition = { next: 0, epoch: null }
+  const readTo = async (group: string, last: number) => {
     const seen: number[] = []
-    const consumer = log.consume({ group: 'truncated', topics: ['truncated'] }, ({ offset }) => seen.push(offset))
+    const offsets = group === 'sink' ? { load: () => stored } : undefined
+    const consumer = log.consumeBatches({ group, topics, offsets }, ({ records, next, epoch }) => {
+      if (offsets) stored = { next, epoch }
+      seen.push(...records.map(({ offset }) => offset))
+    })
     await until(() => seen.includes(last))
     return consumer.close().then(() => seen)
   }
@@ -65,12 +72,15 @@ test('after an unclean election a group resumes where the logs differ, not at th
   const leader = await cluster.moveLeader('truncated')
   await cluster.stop(follower)
   await fill(topic, 2)
-  await readTo(3)
+  const late = log.consume({ group: 'late', topics, from: 'end' }, () => {})
+  await Promise.all([readTo('reader', 3), readTo('sink', 3), late.ready().then(() => late.close())])
+  await log.admin.resetOffsets('reset', { topic: 'truncated' }, 'end')
   await cluster.kill(leader)
   await cluster.restart(follower)
   await fill(topic, 3)
   await cluster.restart(leader)
-  expect(await readTo(4)).toEqual([2, 3, 4])
+  const groups = ['reader', 'sink', 'late', 'reset']
+  expect(await Promise.all(groups.map((group) => readTo(group, 4)))).toEqual(groups.map(() => [2, 3, 4]))
   expect(notices.join()).toContain('truncated to offset 2')
 })
 

@@ -1,6 +1,6 @@
 // How a program watches and steers its consumers and workers. Like suite.ts, it runs on every `Log`.
 import { describe, expect, test } from 'vitest'
-import type { GivenUp, Log, PartitionName } from '../../../src/index.ts'
+import type { GivenUp, Log, PartitionName, StoredPosition } from '../../../src/index.ts'
 import { until } from '../../kit/until.ts'
 import { EARLIEST, fill, gate, upTo } from './package.ts'
 
@@ -45,6 +45,67 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       await fill(topic, 1)
       await expect.poll(() => seen).toEqual([3])
       await consumer.close()
+    })
+
+    test('a static member reads the partitions that were added during its restart', async ({ expect }) => {
+      const { log, name, member } = await fresh()
+      const options = { ...member, instanceId: 'one', sessionTimeoutMs: 120_000, from: 'end' } as const
+      const seen: number[] = []
+      const first = log.consume(options, () => {})
+      await first.ready().then(() => first.close())
+      await log.admin.addPartitions(name, 2)
+      await fill(await log.topic(name, { partitions: 2 }), 1, 1)
+      const second = log.consume(options, ({ partition }) => seen.push(partition))
+      await expect.poll(() => seen).toEqual([1])
+      await second.close()
+    })
+
+    test('from the end, a pattern gets all of a topic that was made during a restart', async ({ expect }) => {
+      const { log, name, topic, member } = await fresh()
+      const options = { ...member, topics: [new RegExp(`^${name}(-new)?$`)], from: 'end' } as const
+      const seen: string[] = []
+      const start = () => log.consume(options, ({ topic, offset }) => seen.push(`${topic} ${offset}`))
+      await fill(topic, 1)
+      const first = start()
+      await first.ready().then(() => first.close())
+      await fill(await log.topic(`${name}-new`, { partitions: 1 }), 1)
+      const second = start()
+      await expect.poll(() => seen).toEqual([`${name}-new 0`])
+      await second.close()
+    })
+
+    test('from a time in the future, a consumer and tail begin at the first record that has it', async ({ expect }) => {
+      const { log, topic, member } = await fresh()
+      const from = { time: Date.now() + 600_000 }
+      const seen: number[] = []
+      const consumer = log.consume({ ...member, from }, ({ offset }) => seen.push(offset))
+      const tail = topic.tail(0, { from })
+      const first = tail.next()
+      await consumer.ready()
+      await fill(topic, 1)
+      await topic.appendMany(
+        0,
+        [-1, 0, -1].map((ms) => ({ value: 'due', timestamp: from.time + ms })),
+      )
+      await expect.poll(() => seen).toEqual([2, 3])
+      expect((await first).value?.offset).toBe(2)
+      await Promise.all([consumer.close(), tail.return()])
+    })
+
+    test('a stored position is refused in a topic that was created again', async ({ expect }) => {
+      const { log, name, topic, member } = await fresh()
+      await fill(topic, 1)
+      let stored: StoredPosition = { next: 0, epoch: null }
+      const start = () =>
+        log.consumeBatches(
+          { ...member, offsets: { load: () => stored } },
+          ({ next, epoch }) => (stored = { next, epoch }),
+        )
+      const first = start()
+      await until(() => stored.next === 1).then(() => first.close())
+      await log.admin.deleteTopic(name)
+      await fill(await log.topic(name, { partitions: 1 }), 2)
+      await expect(start().closed).rejects.toThrow('created again since its offset was stored')
     })
 
     test('ready() waits for a seek, and close commits one', async ({ expect }) => {

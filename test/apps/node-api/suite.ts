@@ -148,7 +148,7 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       const { log, topic, member } = await fresh()
       for (const _ of upTo(3)) await fill(topic, 2000)
       const events: unknown[] = []
-      const load = () => work(300).then(() => events.push('loaded') && 10)
+      const load = () => work(300).then(() => ({ next: events.push('loaded') && 10, epoch: null }))
       const consumer = log.consumeBatches({ ...member, offsets: { load } }, ({ from, next, records }) =>
         events.push([from, next, records.length]),
       )
@@ -163,7 +163,7 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       let stored = 0
       const froms: number[] = []
       const consumer = log.consumeBatches(
-        { ...member, offsets: { load: () => stored }, onError() {} },
+        { ...member, offsets: { load: () => ({ next: stored, epoch: null }) }, onError() {} },
         async ({ from, next }) => {
           stored = next
           if (froms.push(from) > 1) return
@@ -174,8 +174,10 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       await until(() => stored === 6)
       await consumer.close()
       expect(froms).toEqual([0, 5])
-      const beyond = log.consumeBatches({ ...member, offsets: { load: () => 99 } }, () => {})
+      const beyond = log.consumeBatches({ ...member, offsets: { load: () => ({ next: 99, epoch: null }) } }, () => {})
       await expect(beyond.closed).rejects.toThrow('before its stored offset 99')
+      const bare = log.consumeBatches({ ...member, offsets: { load: () => 0 as never } }, () => {})
+      await expect(bare.closed).rejects.toThrow('{ next, epoch }')
     })
 
     test('a handler that outlasts the session keeps its partition', async () => {

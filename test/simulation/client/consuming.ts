@@ -37,6 +37,7 @@ export function consume(random: Random) {
           batches: fetched.map(({ bytes }) => bytes),
           startOffset: position,
           endOffset: fetched.at(-1)!.next,
+          endEpoch: fetched.at(-1)!.epoch,
           bytes: 1,
         })
       position = fetched.at(-1)?.next ?? position

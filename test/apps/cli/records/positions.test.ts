@@ -58,6 +58,7 @@ const bounds = (logStart: number, end: number, start = 0) => ({
   errorCode: 0,
   logStart,
   highWatermark: end,
+  epoch: 2,
   end,
   start,
 })
@@ -86,4 +87,17 @@ test('records that are deleted or truncated during a read are reported, and a tr
     'offsets 10 to 11 are deleted: resuming at 12',
     'the log was truncated to offset 15, after it was read up to 18: resuming there',
   ])
+})
+
+test("a position has its leader's epoch before its first record, and a committed one keeps its own", () => {
+  const origins: Origin[] = ['from', { seekTarget: 'end' }, { committed: 20 }, { committed: 20, epoch: 1 }]
+  expect(origins.map((origin) => located(origin, 20).position.lastEpoch)).toEqual([2, 2, 2, 1])
+})
+
+test('a group that stops at the end has its offset checked first, and reads from a truncation to that end', () => {
+  const { position } = located({ committed: 25, epoch: 1 }, 10, true)
+  expect(position.isDone).toBe(false)
+  position.truncate(15, 1)
+  position.confirm()
+  expect([position.offset, position.endOffset, position.isDone]).toEqual([15, 20, false])
 })
