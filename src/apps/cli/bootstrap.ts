@@ -1,9 +1,10 @@
 // Chooses a command's bootstrap brokers, and how it connects to them.
 //
 // The first brokers that are set win: --bootstrap, the file of --command-config or --profile, MILLRACE_BOOTSTRAP, the
-// current profile (a client.properties as Kafka's tools take it), and the default address of `millrace start`. The
-// security of --command-config applies to any brokers. A profile's applies only to its own, so that its login never
-// goes to another cluster.
+// current profile (a client.properties as Kafka's tools take it), and the default address of `millrace start`. But the
+// variable and a profile that the user has chosen must agree, since either may be forgotten. The security of
+// --command-config applies to any brokers. A profile's applies only to its own, so that its login never goes to another
+// cluster.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { formatAddress } from '../../base/config/listeners.ts'
 import type { Address } from '../../client/connection.ts'
@@ -93,12 +94,25 @@ export function targetOf(
     return target(bootstrap ?? serversOf(file) ?? ofVariable() ?? fallback(file, warn), file)
   }
   const given = bootstrap ?? ofVariable()
+  if (given !== undefined && bootstrap === undefined) requireAgreement(given, store)
   if (given !== undefined) return target(given, profileFor(given, store))
   const current = store.current()
   if (current === null) return target(parseServers(HERE), null)
   if (current.isNamed) return namedTarget(current.path, undefined, warn)
   const file = new Profile(current.path, warn)
   return target(serversOf(file) ?? fallback(file, warn), file)
+}
+
+/** Two lists with a broker in common name the same cluster. */
+function requireAgreement({ addresses }: Servers, store: ProfileStore): void {
+  if (!store.hasChoice) return
+  const { path } = store.current()!
+  const listed = serversOf(new Profile(path, () => undefined))?.addresses.map(formatAddress)
+  if (listed === undefined || addresses.some((address) => listed.includes(formatAddress(address)))) return
+  throw new Error(
+    `MILLRACE_BOOTSTRAP names other brokers than the current profile, ${path}: ` +
+      'unset the variable, or choose with --bootstrap or --profile',
+  )
 }
 
 /** A named profile stands for one cluster, so no other brokers take the place of its own. */

@@ -18,8 +18,8 @@ export interface CommandFeature {
   statusLines?(status: Status): string[]
   /** Resolves to its part of `millrace topic describe`, for these topics or, with null, for all. */
   describeTopics?(cluster: Cluster, client: Client, topics: readonly string[] | null): Promise<TopicPart[]>
-  /** Resolves to the warnings for a user who is about to add partitions to the topic. Never rejects. */
-  warnOfNewPartitions?(client: Client, topic: string): Promise<string[]>
+  /** Resolves to the reasons why adding partitions to the topic needs `--force`. Never rejects. */
+  objectToNewPartitions?(client: Client, topic: string): Promise<string[]>
   /** Resolves to whether a group that has read its partitions to their ends is about to get more. */
   expectsPartitions?(router: Router, group: string, topics: readonly string[]): Promise<boolean>
 }

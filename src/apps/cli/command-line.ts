@@ -32,7 +32,7 @@ command
 const progress = process.stderr.isTTY ? new ProgressLine(process.stderr) : undefined
 
 /** A command that must clean up before it exits sets this. */
-let stopCommand: (() => void) | null = null
+let stopCommand: ((isOutputClosed: boolean) => void) | null = null
 let isInterrupted = false
 
 const terminal: Terminal = {
@@ -82,7 +82,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   progress?.clear()
   reportOutputError(error)
   if (stopCommand === null) process.exit(error.code === 'EPIPE' ? 0 : 1)
-  stopCommand()
+  stopCommand(true)
 })
 
 await command.parseAsync()

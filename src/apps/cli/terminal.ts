@@ -25,7 +25,7 @@ export interface RecordStreams {
   /** The output is a terminal. */
   readonly isShown: boolean
   /** Registers the handler of SIGINT and SIGTERM. */
-  onInterrupt(stop: () => void): void
+  onInterrupt(stop: (isOutputClosed?: boolean) => void): void
 }
 
 /** The user's arguments or input are invalid. */

@@ -103,7 +103,7 @@ test("the profile's login goes only to the brokers that it lists", () => {
   expect(chosen('b:2', undefined, environment)).toBe('b tls PLAIN')
   expect(chosen('b:2,c:3', undefined, environment)).toBe('b')
   expect(chosen('PLAINTEXT://b:2', undefined, environment)).toBe('b')
-  expect(chosen(undefined, undefined, { ...environment, MILLRACE_BOOTSTRAP: 'c:3' })).toBe('c')
+  expect(() => chosen(undefined, undefined, { ...environment, MILLRACE_BOOTSTRAP: 'c:3' })).toThrow('other brokers')
   expect(chosen('c:3', undefined, { MILLRACE_PROFILE: join(folder, 'missing') })).toBe('c')
 })
 

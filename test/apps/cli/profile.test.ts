@@ -43,7 +43,12 @@ test("a profile's login goes only to its own brokers", () => {
   expect(chosen({ profile: 'prod', bootstrap: parseServers('b:2') })).toBe('b PLAIN')
   expect(() => chosen({ profile: 'prod', bootstrap: parseServers('c:3') })).toThrow('its login goes to no others')
   expect(() => chosen({ profile: 'prod', commandConfig: source })).toThrow('exclude each other')
-  expect(chosen({}, { MILLRACE_PROFILE: 'prod', MILLRACE_BOOTSTRAP: 'c:3' })).toBe('c')
+  expect(chosen({ bootstrap: parseServers('c:3') }, { MILLRACE_PROFILE: 'prod' })).toBe('c')
+})
+
+test('MILLRACE_BOOTSTRAP and a chosen profile must name the same cluster', () => {
+  expect(() => chosen({}, { MILLRACE_PROFILE: 'prod', MILLRACE_BOOTSTRAP: 'c:3' })).toThrow('unset the variable')
+  expect(chosen({}, { MILLRACE_PROFILE: 'prod', MILLRACE_BOOTSTRAP: 'b:2' })).toBe('b PLAIN')
 })
 
 test('MILLRACE_PROFILE is a name or a path, and is never guessed', () => {
@@ -58,10 +63,14 @@ test('MILLRACE_PROFILE is a name or a path, and is never guessed', () => {
 test('the profile in use applies until another is chosen, and cannot be deleted', async () => {
   expect(await millrace('profile use prod')).toEqual(['exit 0', 'using prod'])
   expect(chosen({})).toBe('a PLAIN')
+  expect(() => chosen({}, { MILLRACE_BOOTSTRAP: 'c:3' })).toThrow('other brokers than the current profile')
   expect((await millrace('profile delete prod'))[1]).toContain('prod is in use')
   expect((await millrace('profile use none'))[0]).toBe('exit 1')
   const listed = JSON.parse((await millrace('profile list --json')).slice(1).join(''))
   expect(listed[0]).toEqual({ name: 'prod', isCurrent: true, brokers: 'a:1,b:2', path: expect.any(String) })
+  vi.stubEnv('MILLRACE_PROFILE', 'prod')
+  expect(await millrace('profile use default')).toEqual(['exit 1', expect.stringContaining('unset it first')])
+  vi.stubEnv('MILLRACE_PROFILE', '')
   await millrace('profile use default')
   expect(chosen({})).toBe('127.0.0.1')
 })

@@ -81,7 +81,7 @@ test('the command refuses what would break the order, and says why', async () =>
   expect(await run('topic alter placed --partitions 5')).toMatch(/^exit 1.*use `millrace topic grow`/s)
   expect(await run('config set --topic placed cleanup.policy=compact')).toMatch(/^exit 1.*has grown/s)
   expect(await run('topic grow placed --forget')).toMatch(/^exit 0/)
-  expect(await run('topic alter placed --partitions 5')).toMatch(/^exit 0/)
+  expect(await run('topic alter placed --partitions 5 --force')).toMatch(/^exit 0/)
 
   await create('streamed')
   await run('topic create of-streamed-counts-changelog')
@@ -114,7 +114,7 @@ test('a group is asked for no offset beyond the end of a parent that has lost re
 test('a group that begins at the end skips nothing in a partition that is added without order', async () => {
   await run('topic create added --partitions 1')
   await run('group reset-offsets of-added --topic added --to-latest')
-  await run('topic alter added --partitions 2')
+  await run('topic alter added --partitions 2 --force')
   await run('produce added --partition 1', 'the first\n')
   expect(await run('consume added --group of-added --from end --count 1')).toBe('exit 0\nthe first')
 })

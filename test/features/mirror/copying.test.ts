@@ -43,7 +43,7 @@ test('nothing but the source changes a mirror topic', async () => {
     errorMessage,
   })
   expect(await deleteRecords(west.client, 'orders', [[0, 1]])).toEqual([[ErrorCode.PolicyViolation, -1]])
-  for (const line of ['topic alter orders --partitions 2', 'config set --topic orders retention.ms=1'])
+  for (const line of ['topic alter orders --partitions 2 --force', 'config set --topic orders retention.ms=1'])
     expect(await west.run(line)).toEqual(['exit 1', expect.stringContaining(errorMessage)])
   await west.ok('config set --topic orders millrace.durability=os')
 })
@@ -54,7 +54,7 @@ test("new topics, partitions and configs follow, with the source's defaults and 
   expect(await configs('orders')).not.toMatch(/^min\.insync\.replicas +2 /m)
   await east.create('orders-2', { 'segment.ms': 7777 }, ['a'])
   await west.untilRange('orders-2', 0, 1)
-  await east.ok('topic alter orders-2 --partitions 3')
+  await east.ok('topic alter orders-2 --partitions 3 --force')
   await east.ok('config delete --topic orders-2 segment.ms')
   await east.ok('produce orders-2 --partition 2', 'b\n')
   await expect.poll(() => west.range('orders-2', 2)).toEqual([0, 1])

@@ -72,7 +72,7 @@ test('a gap in a partition that was empty is reported, also after a restart and 
   await expect.poll(async () => (await west.storedState('orders')).keptStarts).toEqual([0])
   await west.broker.crash()
 
-  await east.ok('topic alter orders --partitions 2')
+  await east.ok('topic alter orders --partitions 2 --force')
   for (const partition of [0, 1]) {
     for (const value of ['a', 'b']) await east.ok(`produce orders --partition ${partition}`, `${value}\n`)
     await deleteRecords(east.client, 'orders', [[partition, 1]])

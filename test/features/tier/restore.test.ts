@@ -183,7 +183,7 @@ test('a partition that is added after a restore leads without the store', async 
   await lost.broker.stop()
   const node = await start(lost.settings, null)
   await node.restore('--all --force')
-  await node.command('topic alter events --partitions 3')
+  await node.command('topic alter events --partitions 3 --force')
   const append = () => until(async () => (await produce(node.client, 'events', 2, batchOf(['x']))).errorCode === 0)
   await append()
   await node.crash({ 'millrace.tier.url': `file://${node.directory}/gone` })

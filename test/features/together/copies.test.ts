@@ -87,7 +87,9 @@ test('a restored topic has its cuts and releases, and so has one that is exporte
   const imported = await start(quick, null)
   await imported.command(`state import ${file} --skip offsets`)
   const copy = { input: [`${exported}\n`] }
-  expect(await millrace('produce plain --json', `127.0.0.1:${imported.broker.port}`, copy)).toContain('exit 0')
+  expect(
+    await millrace('produce plain --json --place-by partition', `127.0.0.1:${imported.broker.port}`, copy),
+  ).toContain('exit 0')
   await imported.command(`state import ${file}`)
   const [, ...copied] = (await imported.command('consume plain --group later --until-end')).split('\n')
   expect(ordersIn(copied)).toEqual(['0,1'])

@@ -76,7 +76,12 @@ test('JSON is encoded and decoded in each format, and a pipe gets the stored byt
   await rest.register('t-value', '{"required":["n"]}', { schemaType: 'JSON' })
   await run(`schema register proto ${join(import.meta.dirname, 'protos/order.proto')}`)
   const refused = await run('produce t -k = --schema --key-schema', '9007199254740993={"n": 1}\n\n2={}\n')
-  expect(refused).toEqual(['exit 1', 't: 1 records written', '! millrace: line 3: t-value: $.n is missing'])
+  expect(refused).toEqual([
+    'exit 1',
+    expect.stringContaining('new topic'),
+    't: 1 records written',
+    '! millrace: line 3: t-value: $.n is missing',
+  ])
   await run('produce t --schema proto:1 --message Order.First', '{"n":2}\r\n\r\n')
   expect((await run('consume t -e -n 1 -d -s key'))[1]).toBe('9007199254740993\t{"n":1}')
   const shown = (line: string) => millrace(line, broker.bootstrap, { isShown: true })

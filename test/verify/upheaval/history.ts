@@ -187,7 +187,7 @@ export class Upheaval {
     const topic = this.#topicAmong(moving)
     const facts = this.#topics.get(topic)!
     facts.partitionCount += 2
-    await this.#cluster.command(`topic alter ${topic} --partitions ${facts.partitionCount}`)
+    await this.#cluster.command(`topic alter ${topic} --partitions ${facts.partitionCount} --force`)
     await this.#load.onGrown(topic, facts.partitionCount)
 
     const added = (await this.#cluster.partitions()).filter(

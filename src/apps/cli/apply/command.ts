@@ -32,6 +32,7 @@ const SETTLE_MS = 250
 
 interface ApplyOptions extends RemoteOptions {
   readonly yes?: boolean
+  readonly force?: boolean
   readonly prune?: readonly Prunable[]
 }
 
@@ -40,6 +41,7 @@ export function addApplyCommand(parent: Command, terminal: Terminal): void {
     .argument('<topics.yaml>')
     .option('--dry-run', 'show the difference, and change nothing')
     .option('-y, --yes', 'apply without asking; needed unless stdin is a terminal')
+    .option('--force', 'also add partitions to topics that have keys')
     .option('--prune <kind,...>', `delete what the file does not have: ${PRUNABLE.join(', ')}`, collectPrunable)
     .action((file: string, options: ApplyOptions) =>
       reportingErrors(terminal, async () => {
@@ -63,7 +65,7 @@ function collectPrunable(text: string, earlier: readonly Prunable[] = []): Pruna
 
 async function apply(client: Client, wanted: Wanted, options: ApplyOptions, terminal: Terminal): Promise<Result> {
   const { json, yes, dryRun: isDryRun = false, prune = [] } = options
-  const plan = () => planOf(client, wanted, prune)
+  const plan = () => planOf(client, wanted, options)
   const { steps, refusals } = await plan()
   const changes = changesOf(steps)
   const warnings = prune.includes('topics') ? await unprunedLines(client) : []
@@ -96,8 +98,9 @@ async function apply(client: Client, wanted: Wanted, options: ApplyOptions, term
 }
 
 /** ACLs come last, because they may take away rights that the other steps need. */
-async function planOf(client: Client, { topics, quotas, acls }: Wanted, prune: readonly Prunable[]): Promise<Plan> {
-  const { steps = [], refusals = [] } = topics ? await planTopics(client, topics, prune) : {}
+async function planOf(client: Client, { topics, quotas, acls }: Wanted, options: ApplyOptions): Promise<Plan> {
+  const { prune = [], force = false } = options
+  const { steps = [], refusals = [] } = topics ? await planTopics(client, topics, prune, force) : {}
   const all = [
     ...steps,
     ...(quotas ? await planQuotas(client, quotas, prune.includes('quotas')) : []),

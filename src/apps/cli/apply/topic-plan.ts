@@ -7,9 +7,10 @@ import { errorLines } from '../../../client/admin/errors.ts'
 import { lackingOnCluster } from '../../../client/admin/health/rights.ts'
 import { countHiddenTopics, hiddenInWords } from '../../../client/admin/hidden.ts'
 import { describeStoredConfigs } from '../../../client/admin/stored-configs.ts'
-import { addPartitions, createTopic, deleteTopicsNamed, topicsOf } from '../../../client/admin/topics.ts'
+import { createTopic, deleteTopicsNamed, topicsOf } from '../../../client/admin/topics.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
 import { type FoundPartition, findPlacement } from '../cluster/placement.ts'
+import { addPartitionsUnlessHarmful } from '../topic/new-partitions.ts'
 import { configStep } from './config-step.ts'
 import type { Change, Plan, Prunable, Step } from './plan.ts'
 import type { WantedTopic } from './wanted.ts'
@@ -21,6 +22,7 @@ export async function planTopics(
   client: Client,
   wanted: readonly WantedTopic[],
   prune: readonly Prunable[],
+  force: boolean,
 ): Promise<Plan> {
   const present = new Map((await topicsOf(client, null)).map((topic) => [topic.name ?? '', topic]))
   const described = await configsOfTopics(
@@ -43,7 +45,7 @@ export async function planTopics(
     const count = old.partitions.length
     if (partitions !== undefined && partitions < count)
       refuse(`${name} has ${count} partitions, and cannot go down to ${partitions}: partitions are never removed`)
-    if (partitions !== undefined && partitions > count) steps.push(morePartitions(topic, count, partitions))
+    if (partitions !== undefined && partitions > count) steps.push(morePartitions(topic, count, partitions, force))
     const otherFactor = replicationFactor === undefined ? undefined : await factorOtherThan(replicationFactor, old)
     if (otherFactor !== undefined) {
       const found = `${name} has replication factor ${otherFactor}, not ${replicationFactor}`
@@ -107,12 +109,12 @@ function creation({ name, source, partitions, replicationFactor, configs }: Want
   }
 }
 
-function morePartitions({ name, source }: WantedTopic, from: number, to: number): Step {
+function morePartitions({ name, source }: WantedTopic, from: number, to: number, force: boolean): Step {
   const note = 'keys move to other partitions'
   return {
     source,
     changes: [{ action: 'change', kind: 'topic', name, key: 'partitions', from: `${from}`, to: `${to}`, note }],
-    send: async (client, validateOnly) => (await addPartitions(client, name, to, validateOnly)).errors,
+    send: async (client, dryRun) => (await addPartitionsUnlessHarmful(client, name, to, { dryRun, force })).errors,
   }
 }
 

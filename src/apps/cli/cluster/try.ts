@@ -108,6 +108,8 @@ async function tryCluster(
     if ((await Promise.race([cluster.start().then(() => true), stopped])) !== true) return
     const brokers = settings.map((_, i) => `127.0.0.1:${options.port + i}`).join(',')
     const lines = [`${settings.length} nodes serve ${brokers} until Ctrl-C`]
+    if (typed.data === undefined)
+      lines.push('their data is deleted at the end: to keep it, start with --data DIRECTORY')
     if (consoles.length > 0) lines.push(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
     if (registries.length > 0) lines.push(`their schema registries: ${registries.join(' ')}`)
     if (secured !== null) lines.push(...adviceOf(join(directory, SECURE)))

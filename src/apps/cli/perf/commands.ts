@@ -4,11 +4,14 @@ import { type Command, Option } from 'commander'
 import { crc32c } from '../../../base/lib/crc32c.ts'
 import { Codec, codecNamed } from '../../../base/model/codec.ts'
 import { producerLeaders } from '../../../client/admin/key-placement.ts'
+import { offsetWithinLog } from '../../../client/consumer/positions.ts'
+import { Failures } from '../../../client/routing/retries.ts'
 import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { COMPRESSIONS, integerParser } from '../arguments.ts'
 import { showingProgress } from '../progress.ts'
+import { isKnown, openNew } from '../records/new-topics.ts'
 import { type RemoteOptions, remote, reportingErrors, routerOf } from '../remote.ts'
-import type { Terminal } from '../terminal.ts'
+import { InputError, type Terminal } from '../terminal.ts'
 import { consumeLoad } from './consume-load.ts'
 import { Measurement, type Run } from './measurement.ts'
 import { produceLoad } from './produce-load.ts'
@@ -20,6 +23,7 @@ interface PerfOptions extends RemoteOptions {
   readonly records?: number
   readonly seconds?: number
   readonly warmUp: number
+  readonly force?: boolean
 }
 
 interface ProduceOptions extends PerfOptions {
@@ -48,6 +52,7 @@ export function addPerfCommands(parent: Command, terminal: Terminal): void {
     )
     .option('--in-flight <requests>', 'requests in flight to each broker', integerParser(1, 100), 5)
     .addOption(new Option('-z, --compression <codec>', 'compress the batches').choices(COMPRESSIONS).default('none'))
+    .option('--force', 'also write to a topic that has had records')
     .action(async (topic: string, options: ProduceOptions) => {
       const { records = Number.POSITIVE_INFINITY, rate = Number.POSITIVE_INFINITY } = options
       const native = await import('../../../base/native/load.ts')
@@ -104,10 +109,15 @@ function measure(
   let timer: NodeJS.Timeout | undefined
   let lost: unknown = null
   return reportingErrors(terminal, async () => {
-    await leaders.open((error) => {
+    const onLost = (error: unknown) => {
       lost = error
       ending.abort()
-    })
+    }
+    if (role === 'producer' && !(await isKnown(leaders))) await openNew(leaders, onLost)
+    else {
+      await leaders.open(onLost)
+      if (role === 'producer' && !options.force) await requireUnused(leaders)
+    }
     terminal.streams?.onInterrupt(() => ending.abort())
     if (seconds !== undefined) timer = setTimeout(() => ending.abort(), (warmUp + seconds) * 1000)
     const measurement = new Measurement(warmUp * 1000)
@@ -121,4 +131,18 @@ function measure(
     clearTimeout(timer)
     router.close()
   })
+}
+
+/** The consumers of a topic in use would get the filler, and nothing takes it out again. */
+async function requireUnused(leaders: TopicLeaders): Promise<void> {
+  const { topic, router, partitionCount } = leaders
+  const range = { start: 'end', isolation: 'read_uncommitted' } as const
+  for (let partition = 0; partition < partitionCount; partition++) {
+    const failures = new Failures(`${topic}-${partition}`, router.notify)
+    const { offset } = await failures.retry(router.closed, () => offsetWithinLog(leaders, partition, range))
+    if (offset > 0)
+      throw new InputError(
+        `${topic} has had records, and would get filler among them: name a new topic, or add --force`,
+      )
+  }
 }

@@ -46,9 +46,9 @@ export function addProfileCommands(parent: Command, terminal: Terminal): void {
     .action((name: string) =>
       run((store) => {
         if (name !== DEFAULT_PROFILE) store.find(name)
+        if ((process.env.MILLRACE_PROFILE || name) !== name)
+          throw new Error('MILLRACE_PROFILE names another profile, and would override this one: unset it first')
         writePrivately(store.choicePath, `${name}\n`)
-        for (const variable of ['MILLRACE_BOOTSTRAP', 'MILLRACE_PROFILE'])
-          if (process.env[variable]) warn(`${variable} is set, and takes precedence`)
         return `using ${name}`
       }),
     )

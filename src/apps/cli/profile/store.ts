@@ -28,6 +28,11 @@ export class ProfileStore {
     return existsSync(this.choicePath) ? readFileSync(this.choicePath, 'utf8').trim() : DEFAULT_PROFILE
   }
 
+  /** `profile use` or the variable has made a profile the current one. The default applies without a choice. */
+  get hasChoice(): boolean {
+    return (this.#variable ?? this.chosen) !== DEFAULT_PROFILE
+  }
+
   get names(): string[] {
     const folder = join(this.#folder, 'profiles')
     const files = existsSync(folder) ? readdirSync(folder) : []

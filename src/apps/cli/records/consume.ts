@@ -80,6 +80,8 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
   const all = choices.map(({ topic }) => new TopicLeaders(router, topic, 'consumer'))
   const stopping = new AbortController()
   let failure: unknown = null
+  /** A signal has come before the command had enough records, or its reader had. */
+  let isCutShort = false
   const interrupt = () => {
     stopping.abort()
     setTimeout(() => output.abandon(), FLUSH_MS).unref()
@@ -97,7 +99,10 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
       if (missing !== undefined) throw new InputError(`${leaders.topic} has no partition ${missing}`)
     }
     if ((options.count ?? options.maxMessages) === 0) return
-    streams.onInterrupt(interrupt)
+    streams.onInterrupt((isOutputClosed) => {
+      isCutShort ||= !isOutputClosed && !stopping.signal.aborted
+      interrupt()
+    })
     const printing = { topics: all, output, untilEnd, stopped: stopping.signal }
     if (share !== undefined) {
       const { Accept, Release, Reject } = AcknowledgeType
@@ -114,6 +119,11 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
         () => ({ ...reading.progress, unit: 'records' }),
         () => (group === undefined ? printAlone(printing, reading, chosen) : printInGroup(printing, reading, group)),
       )
+      // Whoever reads to the end takes the exit code for a sign that the output has everything.
+      if (untilEnd && isCutShort)
+        throw new InputError('the output is incomplete: the command was stopped before the end')
+      if (untilEnd && reading.hasLoss)
+        throw new InputError('the output is incomplete: the log has lost records that it needs')
     }
   } catch (error) {
     failure ??= error

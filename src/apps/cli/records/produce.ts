@@ -3,12 +3,9 @@
 import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { Codec, codecNamed } from '../../../base/model/codec.ts'
 import type { NamedValue } from '../../../client/admin/configs.ts'
 import { producerLeaders } from '../../../client/admin/key-placement.ts'
-import { letterNumber, letterText } from '../../../client/dead-letter-headers.ts'
 import type { RecordHeader } from '../../../client/records.ts'
-import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { COMPRESSIONS, collect, collectConfig } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { type Amount, progressText, showingProgress } from '../progress.ts'
@@ -16,13 +13,14 @@ import { reportingErrors, routerOf } from '../remote.ts'
 import { type Encode, type EncodingOptions, encoderOf } from '../schema/coding.ts'
 import { withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
+import { checkHeaders, PLACINGS } from './admission.ts'
 import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
 import { type InputFormat, type LineFields, parseInputFormat } from './input-format.ts'
 import { Lines } from './lines.ts'
 import { type GivenRecord, recordFromJson } from './record-json.ts'
-import { RecordSender } from './record-sender.ts'
+import { inLine, type NumberedRecord, Target, type TargetOptions } from './target.ts'
 
-interface ProduceOptions extends EncodingOptions {
+interface ProduceOptions extends EncodingOptions, TargetOptions {
   readonly keySeparator?: string
   readonly partition?: number
   readonly header?: readonly NamedValue[]
@@ -32,7 +30,6 @@ interface ProduceOptions extends EncodingOptions {
   readonly file?: readonly string[]
   readonly format?: InputFormat
   readonly encoding?: Encoding
-  readonly compression?: string
 }
 
 /** This is far more than a broker accepts as a record. */
@@ -52,6 +49,15 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
     .option('-p, --partition <number>', 'produce to this partition (default: chosen by the key)', parsePartition)
     .option('-H, --header <name=value>', 'add a header to each record; may be repeated', collectHeader)
     .option('--json', 'read each line as a JSON record, as `consume --json` prints it')
+    .addOption(
+      new Option(
+        '--place-by <rule>',
+        'put copies where this hash puts their keys, or in their old partitions (default: both must agree)',
+      )
+        .choices(PLACINGS)
+        .conflicts('partition'),
+    )
+    .option('--force', "also produce records whose timestamps are past the topic's retention")
     .option('--raw', 'keep every byte except line feeds: what is not UTF-8, a byte order mark and the CR of CRLF')
     .addOption(new Option('-K, --key <text>', 'the key of every record').conflicts(['keySeparator', 'json']))
     .addOption(
@@ -90,22 +96,18 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
 async function produceLines(topic: string, options: ProduceOptions, terminal: Terminal): Promise<void> {
   const { input, inputRead } = terminal.streams!
   const router = routerOf(options, terminal)
-  const leaders = producerLeaders(router, topic)
   const failing = new AbortController()
+  // A failure ends the command also while it waits for input.
+  failing.signal.addEventListener('abort', () => input.destroy())
   try {
+    checkHeaders(commonOf(options).headers)
     const encode = await encoderOf(topic, options)
     const given = (await recordsOfOptions(options))?.map((record) => encode?.(record) ?? record) ?? null
-    const readRecord = placingCopies(
-      encode === null ? readerOf(options) : encodingReader(readerOf(options), encode),
-      leaders,
-    )
-    await leaders.open((error) => failing.abort(error))
-    const sender = await RecordSender.start(leaders, failing, codecNamed(options.compression ?? '') ?? Codec.None)
-    // A failure ends the command also while it waits for input.
-    failing.signal.addEventListener('abort', () => input.destroy())
+    const readRecord = encode === null ? readerOf(options) : encodingReader(readerOf(options), encode)
+    const target = await Target.find(producerLeaders(router, topic), failing, options)
     const sample = (): Amount => {
       const read = inputRead?.() ?? null
-      const records = { done: sender.writtenCount, total: null, unit: 'records' } as const
+      const records = { done: target.sender?.writtenCount ?? 0, total: null, unit: 'records' } as const
       return read === null ? records : { ...read, unit: 'bytes', detail: progressText(records, 0) }
     }
     // A user who types the input needs no progress line.
@@ -114,16 +116,16 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
     try {
       await showingProgress(isTyped ? {} : terminal, sample, async () => {
         try {
-          for (const record of given ?? []) sender.add(record)
-          if (given === null) await sendLines(input, new Lines(options.raw === true, options.json), sender, readRecord)
+          for (const record of given ?? []) target.sender!.add(record)
+          if (given === null) await sendLines(input, new Lines(options.raw === true, options.json), target, readRecord)
         } finally {
           // The records before an invalid line are still produced.
-          await sender.end()
+          await target.sender?.end()
         }
       })
     } finally {
-      terminal.writeOut(`${topic}: ${sender.writtenCount} records written`)
-      const { uncertainCount } = sender
+      const { writtenCount = 0, uncertainCount = 0 } = target.sender ?? {}
+      terminal.writeOut(`${topic}: ${writtenCount} records written`)
       if (uncertainCount > 0)
         router.notify(`${uncertainCount} more were sent and not acknowledged: they may have been written`)
     }
@@ -132,20 +134,20 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
   }
 }
 
-async function sendLines(input: Readable, lines: Lines, sender: RecordSender, read: ReadRecord): Promise<void> {
-  const add = (line: Buffer) => {
+async function sendLines(input: Readable, lines: Lines, target: Target, read: ReadRecord): Promise<void> {
+  const send = async (taken: Iterable<Buffer>) => {
+    const records: NumberedRecord[] = []
     try {
-      const record = read(line)
-      if (record !== null) sender.add(record)
-    } catch (error) {
-      throw new InputError(`line ${lines.number}: ${(error as Error).message}`)
+      for (const line of taken) {
+        const record = inLine(lines.number, () => read(line))
+        if (record !== null) records.push({ record, number: lines.number })
+      }
+    } finally {
+      await target.send(records)
     }
   }
-  for await (const bytes of input) {
-    for (const line of lines.take(bytes)) add(line)
-    await sender.room()
-  }
-  for (const line of lines.end()) add(line)
+  for await (const bytes of input) await send(lines.take(bytes))
+  await send(lines.end())
 }
 
 /** Resolves to null if the records come from standard input. Every file is read before anything is produced. */
@@ -215,26 +217,6 @@ function encodingReader(read: ReadRecord, encode: Encode): ReadRecord {
   return (line) => {
     const record = read(line)
     return record === null || (record.value !== null && /^\s*$/.test(line.toString('latin1'))) ? null : encode(record)
-  }
-}
-
-/** A copy names a partition of the topic that it was read from, which may have more than this one. */
-function placingCopies(read: ReadRecord, leaders: TopicLeaders): ReadRecord {
-  let hasFolded = false
-  return (line) => {
-    const record = read(line)
-    if (!record?.isCopy) return record
-    const { topic, partitionCount, router } = leaders
-    // A dead letter that is copied back to its topic belongs in the partition that it came from.
-    const isReturning = letterText(record, 'topic') === topic
-    const partition = (isReturning ? letterNumber(record, 'partition') : null) ?? record.partition
-    if (partition === null) return record
-    if (partition >= partitionCount && !hasFolded) {
-      hasFolded = true
-      router.notify(`${topic} has no partition ${partition}: copies go to their partition modulo ${partitionCount}`)
-    }
-    // The records of a source partition stay together, and so in order.
-    return { ...record, partition: partition % partitionCount }
   }
 }
 

@@ -4,7 +4,6 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { AcceptLossOptions } from '../../../client/admin/losses.ts'
 import {
-  addPartitions,
   createTopic,
   deleteTopicsNamed,
   existingTopics,
@@ -34,6 +33,7 @@ import { acceptLossesOf } from './accept-loss.ts'
 import { deleteRecordsOf, expectedDeletion } from './delete-records.ts'
 import { describeTopics } from './describe.ts'
 import { showHotSpots } from './hot.ts'
+import { addPartitionsUnlessHarmful } from './new-partitions.ts'
 
 const IF_EXISTS = ['--if-exists', 'skip a topic that does not exist'] as const
 
@@ -86,19 +86,16 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
   changing(topic.command('alter').description('Add partitions to a topic, without keeping its keys in order.'))
     .argument('<topic>')
     .requiredOption('-p, --partitions <count>', 'the new total number of partitions', parseCount)
+    .option('--force', 'do so although the topic has keys')
     .option(...IF_EXISTS)
-    .action((name: string, options: ExistsOptions & { partitions: number }) =>
+    .action((name: string, options: ExistsOptions & { partitions: number; force?: boolean }) =>
       runRemote(options, terminal, async (client) => {
-        const { partitions, dryRun = false } = options
+        const { partitions } = options
         if ((await chosenOf(client, [name], options)).length === 0) return skipped(name, 'does not exist')
-        const warnings = await Promise.all(
-          COMMAND_FEATURES.map((feature) => feature.warnOfNewPartitions?.(client, name) ?? []),
-        )
-        const result = resultOf(
-          await addPartitions(client, name, partitions, dryRun),
+        return resultOf(
+          await addPartitionsUnlessHarmful(client, name, partitions, options),
           () => `altered ${name}: partitions ${partitions}`,
         )
-        return result.errors?.length ? result : { ...result, warnings: warnings.flat() }
       }),
     )
   for (const feature of COMMAND_FEATURES) feature.addTopicCommands?.(topic, terminal)

@@ -2,10 +2,14 @@
 import type { CommandFeature } from '../../../apps/cli/command-feature.ts'
 import { usingCluster } from '../../../apps/cli/remote.ts'
 import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
+import { Failures } from '../../../client/routing/retries.ts'
 import { describeGrowths, growthInWords } from '../admin/describe.ts'
 import { sampleKeys } from '../admin/key-sample.ts'
 import { addGrowCommand } from './grow.ts'
 import { expectsChildren } from './held-partitions.ts'
+
+/** A topic that was created a moment ago has its leaders within this time. */
+const LEADERS_MS = 3000
 
 export const growthInCommand: CommandFeature = {
   addTopicCommands: addGrowCommand,
@@ -13,16 +17,15 @@ export const growthInCommand: CommandFeature = {
     const growths = await describeGrowths(cluster, client, topics)
     return growths.map((growth) => ({ topic: growth.topic, members: { growth }, lines: growthInWords(growth) }))
   },
-  async warnOfNewPartitions(client, topic) {
-    const sampling = usingCluster(client, VIEW_TIMEOUT_MS, (cluster) => sampleKeys(cluster, topic, null))
-    // A user may alter a topic without the right to read it.
-    const hasKeys = await sampling.then(
-      ({ keyCount }) => keyCount > 0,
-      () => false,
+  async objectToNewPartitions(client, topic) {
+    const sample = () => usingCluster(client, VIEW_TIMEOUT_MS, (cluster) => sampleKeys(cluster, topic, null))
+    const sampling = new Failures(topic, () => undefined, LEADERS_MS).retry(new AbortController().signal, sample)
+    const harm = 'keys, which added partitions take out of order'
+    const remedy = '`millrace topic grow` keeps their order, and --force gives it up'
+    return sampling.then(
+      ({ keyCount }) => (keyCount > 0 ? [`${topic} has ${harm}: ${remedy}`] : []),
+      ({ message }) => [`${topic} cannot be read (${message}), and may have ${harm}: ${remedy}`],
     )
-    return hasKeys
-      ? [`${topic} has keys, which added partitions take out of order. \`millrace topic grow\` keeps their order`]
-      : []
   },
   expectsPartitions: expectsChildren,
   examples: {

@@ -31,7 +31,7 @@ test("kcat's and rpk's fields are printed, and kcat prints the same", async ({ s
     },
     { value: null, timestamp: 2000 },
   ]
-  await millrace('produce shown --json', [records.map((each) => JSON.stringify(each)).join('\n')])
+  await millrace('produce shown --json --force', [records.map((each) => JSON.stringify(each)).join('\n')])
   const kcats = '%t|%p|%o|%k|%K|%s|%S|%T|%h|\\x41\\t%%\\n'
   const expected = ['shown|0|0|k|1|tea|3|1000|a=1,b=2|A\t%', 'shown|0|1||-1||-1|2000||A\t%']
   expect(await printed(`consume shown -e --format ${kcats}`)).toEqual(expected)
@@ -62,6 +62,7 @@ test.each([
 
 test('lines are split by a format and decoded, and one that does not fit is named', async () => {
   const lines = ['7 [a] AAE=;\n', '\n', '8 [b]] ;\n', '9 c AA==;\n']
+  await millrace('topic create split --config retention.ms=-1')
   expect(await millrace('produce split -Z -F %T\\x20[%k]\\x20%v{base64};\\n', lines)).toEqual([
     ...['exit 1', 'split: 2 records written', '! millrace: line 4: it lacks the " [" of --format'],
   ])
@@ -92,7 +93,8 @@ test.each(['gzip', 'snappy', 'lz4', 'zstd'])('batches are compressed with %s', a
 })
 
 test('several topics are read up to an offset or a time, also in a group', async () => {
-  for (const topic of ['east', 'west']) await millrace(`produce ${topic} -F %T:%v`, ['1000:a\n2000:b\n3000:c\n'])
+  for (const topic of ['east', 'west'])
+    await millrace(`produce ${topic} --force -F %T:%v`, ['1000:a\n2000:b\n3000:c\n'])
   const read = async (more: string) => (await printed(`consume east west -F %t%v\\n ${more}`)).sort().join()
   expect(await read('--until 2')).toBe('easta,eastb,westa,westb')
   expect(await read('--from 1 --until 1970-01-01T00:00:03Z')).toBe('eastb,westb')
@@ -119,12 +121,13 @@ test('perf consume finds exactly what perf produce has counted, also after an er
 
 test('with a rate, a stall shows in the requests that it has delayed; from the end, latencies are end to end', async () => {
   await millrace('produce paced', ['first\n'])
+  expect(await millrace('perf produce paced')).toEqual(['exit 1', expect.stringMatching(/has had records.*--force/)])
   await cluster.delayNext('Produce', 400)
-  const { latencyMs } = await jsonOf('perf produce paced --rate 200 --records 40 --in-flight 1 --acks 1')
+  const { latencyMs } = await jsonOf('perf produce paced --force --rate 200 --records 40 --in-flight 1 --acks 1')
   expect(latencyMs.p50).toBeGreaterThan(200)
   const [followed] = await Promise.all([
     jsonOf('perf consume paced --from end --seconds 1'),
-    millrace('perf produce paced --rate 50 --warm-up 1 -n 1'),
+    millrace('perf produce paced --force --rate 50 --warm-up 1 -n 1'),
   ])
   expect(followed).toMatchObject({ latencyOf: 'end-to-end', latencyMs: { p99: expect.any(Number) } })
 })

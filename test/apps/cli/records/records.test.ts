@@ -1,9 +1,11 @@
 // `millrace produce` and `millrace consume` against brokers in memory.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Client } from '../../../kit/client.ts'
+import { removeDirectory, temporaryDirectory } from '../../../kit/directories.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../../../kit/transaction-client.ts'
 import { millrace as run, type Session } from '../millrace.ts'
 import { feeding, following } from './running.ts'
@@ -18,10 +20,15 @@ beforeAll(async () => {
 afterAll(() => broker.close())
 
 const millrace = (line: string, session?: Session) => run(line, broker.bootstrap, session)
+const isNew = (topic: string) => `! millrace: ${topic} is a new topic, with 1 partition`
 
 test('lines become records of a new topic, and come back in order', async () => {
   const input = ['one\ntw', 'o\n\nfour, with ümlaut']
-  expect(await millrace('produce numbers', { input })).toEqual(['exit 0', 'numbers: 4 records written'])
+  expect(await millrace('produce numbers', { input })).toEqual([
+    'exit 0',
+    isNew('numbers'),
+    'numbers: 4 records written',
+  ])
   expect(await millrace('consume numbers --from beginning --count 2')).toEqual(['exit 0', 'one', 'two'])
   const all = await millrace('consume numbers --until-end --show offset')
   expect(all.map((line) => Buffer.from(line, 'latin1').toString())).toEqual([
@@ -36,7 +43,7 @@ test('a byte order mark and CRLF are stripped, and what is not UTF-8 needs --raw
   const input = [Buffer.concat([Buffer.from([0xef, 0xbb, 0xbf]), Buffer.from('a\r\nb\r\n'), Buffer.from([0xe9, 0x0a])])]
   const remedy = 'save it as UTF-8, or add --raw to keep its bytes'
   expect(await millrace('produce saved', { input })).toEqual([
-    ...['exit 1', 'saved: 2 records written', `! millrace: line 3 is not UTF-8: ${remedy}`],
+    ...['exit 1', isNew('saved'), 'saved: 2 records written', `! millrace: line 3 is not UTF-8: ${remedy}`],
   ])
   await millrace('produce saved --raw', { input: [Buffer.from([0xe9, 0x0a])] })
   expect(await millrace('consume saved --until-end')).toEqual(['exit 0', 'a', 'b', '\xe9'])
@@ -73,7 +80,7 @@ test('keys decide the partition, as with Kafka, and a line without one is reject
 
 test('the spellings of the Kafka console tools are accepted', async () => {
   expect(await millrace('produce tabs --key-separator \\t', { input: ['a\t1\n \nb\t2\n\n'] })).toEqual([
-    ...['exit 0', 'tabs: 2 records written'],
+    ...['exit 0', isNew('tabs'), 'tabs: 2 records written'],
   ])
   expect(await millrace('consume tabs --from-beginning --max-messages 1 --show key')).toEqual(['exit 0', 'a\t1'])
 })
@@ -87,6 +94,7 @@ test('a topic is copied by JSON, whatever its records hold', async () => {
     partition: 0,
   }
   const input = [`${JSON.stringify(odd)}\n{"key":"k","value":"text"}\n`]
+  for (const topic of ['source', 'copy']) await millrace(`topic create ${topic} --config retention.ms=-1`)
   expect(await millrace('produce source --json', { input })).toEqual(['exit 0', 'source: 2 records written'])
   const [, ...lines] = await millrace('consume source --until-end --json')
   expect(JSON.parse(lines[0]!)).toEqual({ topic: 'source', offset: 0, ...odd })
@@ -134,7 +142,7 @@ test('a missing partition, topic or broker, and a record that is too large, are 
   ])
 })
 
-test('only committed records are read unless read_uncommitted is set, and a group commits past the markers', async () => {
+test('only committed records are read unless read_uncommitted is set, and the end is after an open transaction', async () => {
   await millrace('topic create payments')
   const client = await Client.connect(broker.port)
   const begin = async (value: string) => {
@@ -146,20 +154,24 @@ test('only committed records are read unless read_uncommitted is set, and a grou
     await endTransaction(client, await begin(value), value !== 'aborted')
     await whenComplete(client, 'till')
   }
-  await begin('open')
-  client.close()
-  const committed = [
-    'exit 0',
-    'paid',
-    'paid too',
-    '! millrace: payments-0: a transaction is open: reading ends before it, at offset 6',
-  ]
-  expect(await millrace('consume payments --until-end')).toEqual(committed)
-  expect(await millrace('consume payments --until-end --group tills')).toEqual(committed)
-  expect((await millrace('group describe tills'))[2]).toMatch(/^tills +payments +0 +6 /)
+  const open = await begin('open')
+  await millrace('produce payments', { input: ['after\n'] })
   expect(await millrace('consume payments --until-end --isolation-level read_uncommitted')).toEqual([
-    ...['exit 0', 'paid', 'aborted', 'paid too', 'open'],
+    ...['exit 0', 'paid', 'aborted', 'paid too', 'open', 'after'],
   ])
+
+  const start = (how: string) => following(`consume payments --until-end${how}`, broker.bootstrap)
+  const [stopped, ...waiting] = ['', '', ' --group tills'].map(start)
+  await Promise.all([stopped!, ...waiting].map((each) => each.sees('paid too')))
+  const notice = '! millrace: payments-0: waiting for the transaction that is open at offset 6'
+  expect(await stopped!.interrupt()).toEqual([
+    ...['exit 1', 'paid', 'paid too', notice],
+    '! millrace: the output is incomplete: the command was stopped before the end',
+  ])
+  await endTransaction(client, open, true)
+  client.close()
+  for (const { ended } of waiting) expect(await ended).toEqual(['exit 0', 'paid', 'paid too', 'open', 'after', notice])
+  expect((await millrace('group describe tills'))[2]).toMatch(/^tills +payments +0 +8 /)
 })
 
 test("with LogAppendTime a record has the broker's time, and headers are text", async () => {
@@ -239,6 +251,7 @@ test('short runs without keys spread over the partitions', async () => {
 })
 
 test('a copy into fewer partitions is complete, and blank lines count only for line numbers', async () => {
+  await millrace('topic create narrow')
   const copied = [0, 2, 2].map((partition, offset) =>
     JSON.stringify({ topic: 'wide', partition, offset, value: { offset } }),
   )
@@ -246,7 +259,6 @@ test('a copy into fewer partitions is complete, and blank lines count only for l
     await millrace('produce narrow --json', { input: [`${copied.join('\n\n')}\n{"partition":2,"value":1}`] }),
   ).toEqual([
     'exit 1',
-    '! millrace: narrow has no partition 2: copies go to their partition modulo 1',
     'narrow: 3 records written',
     '! millrace: line 6: narrow has no partition 2 (UNKNOWN_TOPIC_OR_PARTITION)',
   ])
@@ -263,6 +275,81 @@ test('a producer waits a moment for a topic that is reported as unknown, as Apac
   const produced = run('produce late', strict.bootstrap, { input: ['a\n'] })
   expect(await run('consume late', strict.bootstrap)).toContain('exit 1')
   await run('topic create late', strict.bootstrap)
-  expect(await produced).toEqual(['exit 0', 'late: 1 records written'])
+  expect(await produced).toEqual(['exit 0', isNew('late'), 'late: 1 records written'])
   await strict.close()
+})
+
+test('an export that lacks deleted records fails after the rest, and one whose reader has had enough does not', async () => {
+  await millrace('produce trimmed', { input: [`a\nb\n${'x'.repeat(500_000)}\n`] })
+  await millrace('topic delete-records trimmed --before 1')
+  expect(await millrace('consume trimmed --from 0 --until 2')).toEqual([
+    ...['exit 1', 'b', '! millrace: trimmed-0: offsets 0 to 0 are deleted: resuming at 1'],
+    '! millrace: the output is incomplete: the log has lost records that it needs',
+  ])
+  const program = fileURLToPath(new URL('../../../../dist/cli/millrace.js', import.meta.url))
+  const child = spawn(process.execPath, [program, 'consume', 'trimmed', '--until-end', '-b', broker.bootstrap])
+  await once(child.stdout, 'readable')
+  child.stdout.destroy()
+  expect(await once(child, 'exit')).toEqual([0, null])
+})
+
+const copyOf = (partition: number, more = {}) =>
+  `${JSON.stringify({ topic: 'old', partition, offset: 0, value: 'v', ...more })}\n`
+
+test('a copy creates no topic', async () => {
+  expect(await millrace('produce mistyped --json', { input: [copyOf(0)] })).toEqual([
+    ...['exit 1', 'mistyped: 0 records written', expect.stringContaining('`millrace topic create mistyped`')],
+  ])
+  expect((await millrace('topic list')).join()).not.toContain('mistyped')
+})
+
+test('a copy whose keys belong in other partitions is refused before its first record, until a rule is named', async () => {
+  // With three partitions, a belongs in 1 and b in 2.
+  const input = [copyOf(1, { key: 'a' }) + copyOf(0, { key: 'b' })]
+  await millrace('topic create placed --partitions 3')
+  expect(await millrace('produce placed --json', { input })).toEqual([
+    ...['exit 1', 'placed: 0 records written', expect.stringMatching(/line 2: .* placed-2: add --place-by murmur2/)],
+  ])
+  for (const rule of ['murmur2', 'partition']) await millrace(`produce placed --json --place-by ${rule}`, { input })
+  const [, ...records] = await millrace('consume placed --until-end --format %p%k\\n')
+  expect(records.sort()).toEqual(['0b', '1a', '1a', '2b'])
+})
+
+test('`topic alter` and `apply` add partitions to a topic with keys only by force', async () => {
+  const directory = temporaryDirectory('keyed')
+  onTestFinished(() => removeDirectory(directory))
+  writeFileSync(`${directory}/topics.yaml`, 'topics: { keyed: { partitions: 3 } }')
+  await millrace('produce keyed --key k', { input: ['v\n'] })
+  for (const line of ['topic alter keyed --partitions 2', `apply ${directory}/topics.yaml --yes`]) {
+    expect((await millrace(line)).join()).toMatch(/^exit 1.*keyed has keys.*topic grow.*--force/)
+    expect(await millrace(`${line} --force`)).toContain('exit 0')
+  }
+})
+
+test('a record that retention would delete at once is refused, with the line to go on from', async () => {
+  const old = copyOf(0, { timestamp: Date.now() - 8 * 86_400_000, key: 'k' })
+  await millrace('topic create weekly')
+  await millrace('topic create compacted --config cleanup.policy=compact')
+  const producer = feeding('produce weekly --json', broker.bootstrap)
+  producer.write(copyOf(0))
+  await millrace('consume weekly --from 0 --count 1')
+  producer.write(copyOf(0) + old)
+  expect(await producer.end()).toEqual([
+    ...['exit 1', 'weekly: 1 records written', expect.stringMatching(/line 3: .*retention.ms=-1.* from line 2$/)],
+  ])
+  for (const words of ['weekly --force', 'compacted'])
+    expect(await millrace(`produce ${words} --json`, { input: [old] })).toContain('exit 0')
+})
+
+test('a time of delivery that is not decimal digits is refused, as an option and in JSON', async () => {
+  const refusal = expect.stringContaining('millrace-deliver-at takes milliseconds since 1970')
+  const headers = [{ key: 'millrace-deliver-at', value: '2030-01-01T00:00:00Z' }]
+  expect(await millrace('produce due -H millrace-deliver-at=2030-01-01', { input: ['a\n'] })).toEqual([
+    'exit 1',
+    refusal,
+  ])
+  expect(await millrace('produce due -H millrace-deliver-at=1900000000000', { input: ['a\n'] })).toContain('exit 0')
+  expect(await millrace('produce due --json', { input: [copyOf(0, { headers })] })).toEqual([
+    ...['exit 1', 'due: 0 records written', refusal],
+  ])
 })

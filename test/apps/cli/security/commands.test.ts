@@ -53,7 +53,7 @@ test('a user produces and consumes with the roles, and not before', async () => 
   const produce = () => withFile(alice, 'produce orders', { input: ['a kettle\n'] })
   expect(await produce()).toEqual(failure('TOPIC_AUTHORIZATION_FAILED'))
   await admin('acl add --principal User:alice --producer --consumer --topic orders --group readers')
-  expect(await produce()).toEqual(['exit 0', 'orders: 1 records written'])
+  expect(await produce()).toEqual(['exit 0', expect.stringContaining('new topic'), 'orders: 1 records written'])
   expect(await withFile(alice, 'consume orders --group readers --until-end')).toEqual(['exit 0', 'a kettle'])
   for (const line of [
     'status',
