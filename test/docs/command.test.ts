@@ -120,11 +120,12 @@ test('a cluster does what the page says', async () => {
 })
 
 test('the lines that `cluster try --secure` prints work', async () => {
-  const [, ...advice] = (await run('millrace cluster try --secure --nodes 1 -o millrace.shards=1'))
+  const [, data, ...advice] = (await run('millrace cluster try --secure --nodes 1 -o millrace.shards=1'))
     .trim()
     .split('\n')
     .slice(0, -1)
   expect((await terminal.attempt('millrace topic list')).stderr).toContain('TLS')
+  expect(data).toContain('their data is deleted at the end')
   expect(advice).toHaveLength(5)
   for (const line of advice) await run(line.replace(/^(as [a-z ]+:)? +/, ''))
   expect(await terminal.node.stop()).toBe(0)
