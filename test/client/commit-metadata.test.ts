@@ -57,3 +57,18 @@ test('a record that has replaced a finished one after a truncation is handled', 
     undefined,
   ])
 })
+
+test('a batch and the offset after it are of one leader epoch, so that its position passes for no truncation', () => {
+  const work = new PartitionWork<{ offset: number; key: Buffer | null }>('batch', (into, batch) =>
+    forEachRecord(batch, (offset, _, key) => into.push({ offset, key })),
+  )
+  const batches = [0, 1].map((at) => batchOf([{ value: '', timestampMs: 0 }], { baseOffset: at, leaderEpoch: at }))
+  // The chunk ends with a marker of a third leader.
+  work.add({ batches, startOffset: 0, endOffset: 3, endEpoch: 2, bytes: 1 })
+  const first = work.take()!
+  work.finish(first)
+  expect([first, work.take()]).toMatchObject([
+    { next: 1, epoch: 0 },
+    { next: 2, epoch: 1 },
+  ])
+})

@@ -54,6 +54,8 @@ test('a user produces and consumes with the roles, and not before', async () => 
   expect(await produce()).toEqual(failure('TOPIC_AUTHORIZATION_FAILED'))
   await admin('acl add --principal User:alice --producer --consumer --topic orders --group readers')
   expect(await produce()).toEqual(['exit 0', expect.stringContaining('new topic'), 'orders: 1 records written'])
+  const old = await withFile(alice, 'produce orders --json', { input: ['{"value":"old","timestamp":1000}\n'] })
+  expect(old.join()).toMatch(/^exit 1.*may not see the retention of orders.*--force/)
   expect(await withFile(alice, 'consume orders --group readers --until-end')).toEqual(['exit 0', 'a kettle'])
   for (const line of [
     'status',
