@@ -190,7 +190,7 @@ describe.concurrent('a dead letter', () => {
     },
   )
 
-  test('that does not fit waits with a notice, and an operator's short retention stays', async ({ expect }) => {
+  test('that does not fit waits with a notice, and a short retention that is set stays', async ({ expect }) => {
     const { topic, member } = await fresh('cramped', 0)
     const config = { 'errors.deadletterqueue.group.enable': true, 'max.message.bytes': 5000, 'retention.ms': HOUR_MS }
     await log.topic('dlq.cramped', { config })
