@@ -70,7 +70,7 @@ const asRead = ({ key, value, headers = [], timestamp = -1 }: RecordInput) => ({
 
 describe('a batch reads as what was written', () => {
   test.each<[string, RecordInput[]]>([
-    ['nothing at all', [{}]],
+    ['nothing at all', [{ value: null }]],
     [
       'null and empty are two things',
       [
@@ -87,6 +87,7 @@ describe('a batch reads as what was written', () => {
       'headers',
       [
         {
+          value: null,
           headers: [
             { key: 'é', value: null },
             { key: '', value: 'ö' },
@@ -95,9 +96,25 @@ describe('a batch reads as what was written', () => {
         },
       ],
     ],
-    ['64 headers and more', [{ headers: Array.from({ length: 70 }, (_, i) => ({ key: `${i}`, value: `${i}` })) }]],
-    ['time goes back', [{ timestamp: 1_700_000_000_000 }, { timestamp: 0 }, { timestamp: 1_700_000_000_064 }]],
-    ['time is none, and far ahead', [{ timestamp: -1 }, { timestamp: 2 ** 51 }]],
+    [
+      '64 headers and more',
+      [{ value: null, headers: Array.from({ length: 70 }, (_, i) => ({ key: `${i}`, value: `${i}` })) }],
+    ],
+    [
+      'time goes back',
+      [
+        { value: null, timestamp: 1_700_000_000_000 },
+        { value: null, timestamp: 0 },
+        { value: null, timestamp: 1_700_000_000_064 },
+      ],
+    ],
+    [
+      'time is none, and far ahead',
+      [
+        { value: null, timestamp: -1 },
+        { value: null, timestamp: 2 ** 51 },
+      ],
+    ],
   ])('%s', (_, records) => {
     expect(read(written(records))).toEqual(records.map(asRead))
   })
@@ -160,9 +177,9 @@ test('a record without a time has the one that the writer was told', () => {
   writer.begin(MEBIBYTE)
   for (const nowMs of [70, 70, 50]) {
     writer.nowMs = nowMs
-    writer.add({})
+    writer.add({ value: null })
   }
-  writer.add({ timestamp: 60 })
+  writer.add({ value: null, timestamp: 60 })
   expect(read(sealed(writer)).map(({ timestamp }) => timestamp)).toEqual([70, 70, 50, 60])
 })
 

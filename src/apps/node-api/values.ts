@@ -2,6 +2,7 @@
 import { isAnyArrayBuffer, isDate, isMap, isNativeError, isPromise, isRegExp, isSet } from 'node:util/types'
 import { UndecodableError } from '../../client/log/errors.ts'
 import type { LogRecord } from '../../client/log/records.ts'
+import { exactly, mayHaveLongInteger } from './long-integers.ts'
 
 /** The option that makes values JSON, without a registry. */
 export interface JsonOptions<Value = unknown> {
@@ -52,7 +53,7 @@ export function jsonDecoderOf({ json = false, schema }: Partial<JsonOptions> & {
       throw new UndecodableError(`${topic}: the value at offset ${offset} cannot be decoded: ${why}`, { cause })
     }
     try {
-      const parsed: unknown = JSON.parse(UTF_8.decode(value))
+      const parsed: unknown = JSON.parse(UTF_8.decode(value), mayHaveLongInteger(value) ? exactly : undefined)
       const checked = json === true ? parsed : json(parsed)
       return isPromise(checked) ? checked.catch(refuse) : checked
     } catch (cause) {
@@ -66,15 +67,23 @@ export function jsonEncoderOf(json: JsonOptions['json']): (value: unknown) => st
   return (value) => {
     const text = JSON.stringify(value, refuseLosses)
     if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
-    const checked = typeof json === 'function' ? json(JSON.parse(text)) : null
+    const checked = typeof json === 'function' ? json(parsedAgain(text)) : null
     if (!isPromise(checked)) return text
     checked.catch(() => undefined)
     throw new TypeError("a send cannot wait for the topic's json function, so that must not be async")
   }
 }
 
-/** Throws for what JSON would silently turn into `null`, `{}` or a list of numbers. `each` has passed its `toJSON`. */
+function parsedAgain(text: string): unknown {
+  return JSON.parse(text, mayHaveLongInteger(Buffer.from(text)) ? exactly : undefined)
+}
+
+/**
+ * Writes a bigint as its digits. Throws for what JSON would silently turn into `null`, `{}` or a list of numbers.
+ * `each` has passed its `toJSON`.
+ */
 function refuseLosses(this: Record<string, unknown>, name: string, each: unknown): unknown {
+  if (typeof each === 'bigint') return JSON.rawJSON(`${each}`)
   const given = this[name]
   const isLost =
     typeof given === 'object'

@@ -19,8 +19,8 @@ export type HeaderValues = Readonly<
 export interface RecordInput<Value = Uint8Array | string> {
   /** The key, by which compaction works. Text is written as UTF-8. The default is null. */
   readonly key?: Uint8Array | string | null | undefined
-  /** The value. The default is null, which in a compacted topic is a tombstone for the key. */
-  readonly value?: Value | null | undefined
+  /** The value. In a compacted topic, null is a tombstone for the key. Undefined is refused. */
+  readonly value: Value | null
   /** The headers, in order; none by default. */
   readonly headers?: readonly HeaderInput[] | undefined
   /** The timestamp in milliseconds since 1970. The default is a time in the call's turn of the event loop. */

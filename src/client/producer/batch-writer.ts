@@ -64,7 +64,7 @@ export class BatchWriter {
    * record.
    */
   add(record: RecordInput): boolean {
-    if (record === null || record?.value === undefined) checkValueless('a record', record, RECORD_FIELDS)
+    if (record?.value === undefined) refuseValueless(record)
     const { key, value, headers, timestamp } = record
     const header = this.#header
     if (timestamp !== undefined && !Number.isSafeInteger(timestamp)) {
@@ -254,6 +254,12 @@ function zigzagOf(value: number): number {
 
 /** Throws what `BatchWriter.add` throws for a record of the wrong shape. Its value may still have to be encoded. */
 export function checkShape(record: RecordInput<unknown>): void {
-  if (record === null || record?.value === undefined) checkValueless('a record', record, RECORD_FIELDS)
+  if (record?.value === undefined) refuseValueless(record)
   if (record.headers !== undefined && record.headers?.length !== 0) headersLength(record.headers)
+}
+
+/** A mistyped field or a failed look-up must not delete a key. */
+function refuseValueless(record: unknown): never {
+  checkValueless('a record', record, RECORD_FIELDS)
+  throw new TypeError('a record needs a value, and this one is undefined: null writes a tombstone')
 }

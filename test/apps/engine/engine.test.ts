@@ -273,7 +273,7 @@ describe('appending', () => {
     const log = await (await open({ settings: { 'message.max.bytes': 300_000 } })).topic('events')
     expect(() => log.append(0, { value: Buffer.alloc(300_000) })).toThrow(millrace.RecordTooLargeError)
     expect(() => log.append(0, { value: 7 } as never)).toThrow(TypeError)
-    expect(() => log.append(0, { timestamp: 0.5 })).toThrow(TypeError)
+    expect(() => log.append(0, { value: null, timestamp: 0.5 })).toThrow(TypeError)
     for (const slip of ['text', Buffer.from('text'), { val: 'text' }, { key: 'k', Value: 'text' }, undefined]) {
       expect(() => log.append(0, slip as never)).toThrow('a record is an object with key, value, headers, timestamp')
       await expect(log.appendDurable(0, slip as never)).rejects.toThrow(TypeError)

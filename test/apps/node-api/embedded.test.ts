@@ -147,7 +147,7 @@ test('forwarding begins while the cluster is down, and resumes after restarts of
     local.forward('events', { bootstrap })
     for (const outage of upTo(2)) {
       sent.push(`${run} ${outage}`)
-      await topic.send({ value: sent.at(-1) })
+      await topic.send({ value: sent.at(-1)! })
       const remote = await openRemote()
       await expect.poll(async () => valuesIn(await remote.topic('events'))).toEqual(sent)
       if (outage === 1) await local.close()

@@ -10,7 +10,14 @@ import { pause } from '../../../client/routing/retries.ts'
 import type { ConnectOptions } from '../connect.ts'
 import type { Log } from '../log.ts'
 import type { Topic } from '../topic.ts'
-import { keepBytes, messageOf, type NestParser, producerOf } from './kafkajs-shapes.ts'
+import {
+  keepBytes,
+  messageOf,
+  type NestParser,
+  type NestSerializer,
+  producerOf,
+  refuseMissingValues,
+} from './kafkajs-shapes.ts'
 import { checkModule, NestLog, type NestMessageOptions, type NestMicroservices } from './nest-log.ts'
 
 /** This keeps a lasting failure from spinning, and was chosen, not measured. */
@@ -22,6 +29,7 @@ interface ClientKafka {
   /** By reply topic, the partition that requests name. */
   readonly consumerAssignments: Record<string, number>
   readonly parser: NestParser
+  readonly serializer: NestSerializer
   readonly logger: { error(error: unknown): void }
   readonly _status$: { next(status: string): void }
   _producer: object | null
@@ -116,5 +124,6 @@ export function nestClient<Nest extends NestMicroservices>(
 
   const client = new Client(options)
   keepBytes(client.parser)
+  if (options.serializer === undefined) refuseMissingValues(client.serializer)
   return client as never
 }

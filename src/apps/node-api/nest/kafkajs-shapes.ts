@@ -25,6 +25,11 @@ export interface NestParser {
   decode(value: unknown): unknown
 }
 
+/** @internal */
+export interface NestSerializer {
+  serialize(data: unknown, ...others: unknown[]): unknown
+}
+
 /** @internal Offsets and times are digits, and a header whose name occurs several times is an array. */
 export function messageOf({ offset, timestamp, key, value, headers }: LogRecord<unknown>) {
   const byName = new Map<string, unknown>()
@@ -40,14 +45,28 @@ export function keepBytes(parser: NestParser): void {
   parser.decode = (value) => (Buffer.isBuffer(value) && !isUtf8(value) ? value : decode(value))
 }
 
+/** @internal Nest's own serializer would turn the missing value of a key into null, which deletes that key. */
+export function refuseMissingValues(serializer: NestSerializer): void {
+  const serialize = serializer.serialize.bind(serializer)
+  serializer.serialize = (data, ...others) => {
+    if (typeof data === 'object' && data !== null && 'key' in data && (data as OutgoingMessage).value === undefined)
+      throw new TypeError('a message with a key needs a value: null writes a tombstone')
+    return serialize(data, ...others)
+  }
+}
+
 /** @internal */
 export function producerOf(log: Log) {
+  // Only a topic's first message may create it, as with kafkajs. A later one must not undo a deletion.
+  const topics = new Map<string, Promise<Topic>>()
+
   async function send({ topic: name, messages }: TopicMessages) {
-    const topic = await log.topic(name)
+    const topic = await (topics.get(name) ?? open(name))
     const sending = messages.map(({ key, value, headers = {}, partition, timestamp }) => {
       const record = {
         key,
-        value,
+        // The topic refuses a missing value.
+        value: value as Exclude<Bytes, undefined>,
         headers: headerListOf(headers),
         timestamp: timestamp ? Number(timestamp) : undefined,
       }
