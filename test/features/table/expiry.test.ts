@@ -105,8 +105,10 @@ test('a watch yields the present row and each new one, and a slow loop skips to 
   await Promise.all([table.put('a', 1), table.put('b', 2), table.delete('a')])
   await Promise.all(upTo(1000).map((i) => table.put('a', i)))
   const values: unknown[] = []
-  for await (const row of watch) if (values.push(row?.value) > 0 && row?.value === 999) stopping.abort()
-  expect(values).toEqual([undefined, 1, undefined, ...upTo(96), 999])
+  await table.delete('a')
+  for await (const row of watch)
+    if (values.push(row?.hasSkipped ? `skips to ${row.value}` : row?.value) > 100) stopping.abort()
+  expect(values).toEqual([undefined, 1, undefined, ...upTo(96), 'skips to 999', undefined])
 
   const ending = all(table.watch('b'))
   await table.put('b', 3)

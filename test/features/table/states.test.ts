@@ -119,7 +119,12 @@ test('a slow listener hears of every change, beside an async one that never ends
   onTestFinished(() => own.close())
   const table = await own.table<number>('heard', { json: true, bytesMax: 1 << 20 })
   const heard: number[] = []
-  table.on('change', () => new Promise(() => undefined))
+  const stuck = Promise.withResolvers<void>()
+  const late: { value: number; hasSkipped: boolean }[] = []
+  table.on('change', async ({ key, row, hasSkipped = false }) => {
+    if (key === '7') late.push({ value: row!.value, hasSkipped })
+    await stuck.promise
+  })
   table.on('change', ({ row }) => {
     for (const endMs = performance.now() + 0.02; performance.now() < endMs;);
     heard.push(row!.value)
@@ -127,7 +132,12 @@ test('a slow listener hears of every change, beside an async one that never ends
   await Promise.all(upTo(30_000).map((i) => table.put(`${i % 50}`, i)))
   await vi.waitFor(() => expect(heard.length).toBe(30_000), WAIT)
   expect(heard.sort((a, b) => a - b)).toEqual(upTo(30_000))
-  expect(notices).toEqual([expect.stringContaining('an async listener of change is too far behind')])
+
+  stuck.resolve()
+  await vi.waitFor(() => expect(late.at(-1)?.value).toBe(29_957), WAIT)
+  const skips = late.map(({ value }, i) => value !== (late[i - 1]?.value ?? -43) + 50)
+  expect(late.map(({ hasSkipped }) => hasSkipped)).toEqual(skips)
+  expect([skips.includes(true), notices]).toEqual([true, []])
 })
 
 test('the repeat of a stored update is a duplicate, although its function would refuse the new value', async () => {

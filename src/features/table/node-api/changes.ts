@@ -37,7 +37,6 @@ export class Changes {
   readonly #watchers = new Map<string, Set<KeyWatcher>>()
   /** A listener is here while it is being told. */
   readonly #queues = new Map<Listener, ListenerQueue>()
-  #hasToldOfSkip = false
   /** The listeners have taken this much time since the event loop last had its turn for them. */
   #usedMs = 0
   #isClosed = false
@@ -46,17 +45,16 @@ export class Changes {
     this.#options = options
   }
 
-  onChange(key: string): void {
+  onChange(key: string, hasSkipped = false): void {
     const watchers = this.#watchers.size === 0 ? undefined : this.#watchers.get(key)
     const listeners = this.#options.listeners()
     if (this.#isClosed || (watchers === undefined && listeners.length === 0)) return
     const row = this.#options.rowOf(key)
-    for (const watcher of watchers ?? []) watcher.add(row)
+    for (const watcher of watchers ?? []) watcher.add(row, hasSkipped)
     for (const listener of listeners) {
       const known = this.#queues.get(listener)
       const queue = known ?? new ListenerQueue(this.#options.waitingBytesMax)
-      queue.add(key, row)
-      if (queue.hasSkipped) this.#tellOfSkip()
+      queue.add(key, row, hasSkipped)
       if (known === undefined) void this.#tell(listener, queue)
     }
   }
@@ -70,7 +68,7 @@ export class Changes {
 
   /** The table has loaded anew. The program hears of each row that differs, and not of the steps in between. */
   async compare(before: Rows, after: Rows): Promise<void> {
-    const check = (key: string) => isSameRow(before.announced(key), after.announced(key)) || this.onChange(key)
+    const check = (key: string) => isSameRow(before.announced(key), after.announced(key)) || this.onChange(key, true)
     if (this.#options.listeners().length === 0) {
       for (const key of this.#watchers.keys()) check(key)
       return
@@ -112,9 +110,13 @@ export class Changes {
     for (let isListening = true; isListening && queue.length > 0;) {
       if (this.#usedMs > SLICE_MS) await nextTurn()
       else {
-        const { key, row } = queue.take()!
+        const { key, row, hasSkipped } = queue.take()!
         const beganMs = realClock.nowMs()
-        const running = this.#call(listener, { key: keyOfName(key), row: shownRow(row) })
+        const running = this.#call(listener, {
+          key: keyOfName(key),
+          row: shownRow(row),
+          ...(hasSkipped && { hasSkipped }),
+        })
         queue.isAwaited = running !== null
         this.#use(realClock.nowMs() - beganMs)
         if (running !== null) await running
@@ -122,12 +124,6 @@ export class Changes {
       isListening = queue.length > 0 && this.#options.listeners().includes(listener)
     }
     this.#queues.delete(listener)
-  }
-
-  #tellOfSkip(): void {
-    if (this.#hasToldOfSkip) return
-    this.#hasToldOfSkip = true
-    this.#options.notify("an async listener of change is too far behind, and skips to each key's newest row")
   }
 
   #use(ms: number): void {

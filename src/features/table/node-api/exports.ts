@@ -14,6 +14,7 @@ export type {
   TableStatus,
   TableValue,
   UpdateOptions,
+  WatchedRow,
   WatchOptions,
 } from './shapes.ts'
 export type { Table } from './table.ts'

@@ -8,14 +8,14 @@ const CHANGE_OVERHEAD_BYTES = 160
 export interface WaitingChange {
   readonly key: string
   row: StoredRow | undefined
+  /** Earlier changes of the key may be left out. */
+  hasSkipped: boolean
   readonly bytes: number
 }
 
 export class ListenerQueue {
   /** The listener's last call has returned a promise. */
   isAwaited = false
-  /** A change has taken the place of an earlier one of its key. */
-  hasSkipped = false
   readonly #bytesMax: number
   readonly #waiting = new Queue<WaitingChange>()
   /** By key, the changes for an async listener that have come beyond `bytesMax`. */
@@ -30,15 +30,15 @@ export class ListenerQueue {
     return this.#waiting.length
   }
 
-  add(key: string, row: StoredRow | undefined): void {
+  add(key: string, row: StoredRow | undefined, hasSkipped: boolean): void {
     const earlier = this.#replaceable.get(key)
     if (earlier !== undefined) {
       earlier.row = row
-      this.hasSkipped = true
+      earlier.hasSkipped = true
       return
     }
     const valueBytes = typeof row?.data === 'string' ? row.data.length : 0
-    const change = { key, row, bytes: CHANGE_OVERHEAD_BYTES + key.length + valueBytes }
+    const change = { key, row, hasSkipped, bytes: CHANGE_OVERHEAD_BYTES + key.length + valueBytes }
     if (this.isAwaited && this.#bytes >= this.#bytesMax) this.#replaceable.set(key, change)
     this.#bytes += change.bytes
     this.#waiting.push(change)

@@ -18,6 +18,12 @@ export interface TableRow<State> {
   readonly expiresAt?: number
 }
 
+/** A row as `watch` yields it. */
+export interface WatchedRow<State> extends TableRow<State> {
+  /** It is set if earlier rows of the key may be left out, because the loop was far behind or the table loaded anew. */
+  readonly hasSkipped?: true
+}
+
 /** One record of a key. */
 export interface TableRecord<Value> {
   /** The key. */
@@ -40,6 +46,11 @@ export interface TableChange<State> {
   readonly key: TableKey
   /** Its new row, or undefined if it was deleted or has expired. */
   readonly row: TableRow<State> | undefined
+  /**
+   * It is set if earlier changes of the key may be left out, because the listener was far behind or the table loaded
+   * anew.
+   */
+  readonly hasSkipped?: true
 }
 
 /**
