@@ -73,7 +73,7 @@ export async function connect(options: ConnectOptions): Promise<RemoteLog> {
 }
 
 /** @internal It connects when it is first used. */
-export function remoteLogOf(options: ConnectOptions): RemoteLog {
+export function remoteLogOf(options: ConnectOptions, resendsAfterExit = false): RemoteLog {
   checkOptions('connect', options, OPTIONS)
   const { clientId = DEFAULT_OPTIONS.clientId, compression = 'none', memoryBytes = 128 << 20 } = options
   const { sendTimeoutMs = SEND_TIMEOUT_MS, registry = [], onNotice } = options
@@ -97,6 +97,7 @@ export function remoteLogOf(options: ConnectOptions): RemoteLog {
     sendTimeoutMs,
     codec,
     onNotice,
+    resendsAfterExit,
   })
 }
 

@@ -1,17 +1,19 @@
-// Says on standard error how many records a process leaves behind when it exits without closing its log. No I/O but
-// that is possible any more by then.
+// Fails a process that exits while records have no result, and says on standard error how many. No other I/O is
+// possible any more by then.
 import { writeSync } from 'node:fs'
 import { unstoredInWords } from '../log/errors.ts'
 import type { Accumulator } from './accumulator.ts'
 
-const watched = new Set<Accumulator>()
+/** Each returns how many records an exit would leave behind. */
+const watched = new Set<() => number>()
 
-/** Returns the function that ends the watch. */
-export function watchUntilClosed(accumulator: Accumulator): () => void {
+/** `otherCount` has the records that wait outside the accumulator. Returns the function that ends the watch. */
+export function watchUntilClosed(accumulator: Accumulator, otherCount = () => 0): () => void {
+  const count = () => accumulator.pendingCount + (accumulator.unreported?.unstoredCount ?? 0) + otherCount()
   if (watched.size === 0) process.on('exit', report)
-  watched.add(accumulator)
+  watched.add(count)
   return () => {
-    if (watched.delete(accumulator) && watched.size === 0) process.off('exit', report)
+    if (watched.delete(count) && watched.size === 0) process.off('exit', report)
   }
 }
 
@@ -24,8 +26,11 @@ export function writeNotice(message: string): void {
   }
 }
 
+/** A code by which the program tells of its own failure stays. */
 function report(): void {
   let count = 0
-  for (const { pendingCount, unreported } of watched) count += pendingCount + (unreported?.unstoredCount ?? 0)
-  if (count > 0) writeNotice(`the process exits, and ${unstoredInWords(count)}: await close() or flush() first`)
+  for (const countOf of watched) count += countOf()
+  if (count === 0) return
+  writeNotice(`the process exits, and ${unstoredInWords(count)}: await close() or flush() first`)
+  if (!Number(process.exitCode)) process.exitCode = 1
 }

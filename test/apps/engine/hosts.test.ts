@@ -63,6 +63,32 @@ test('a CommonJS program requires it, and ends by itself when the engine is clos
   expect(await recordsThere()).toEqual(['flushed'])
 })
 
+test.each([
+  ['an append', `log.append(0, { value: 'more' })`, 1],
+  [
+    'a send over the network',
+    `void (await (await connect({ bootstrap: engine.bootstrap })).topic('t')).send({ value: 'a' })`,
+    1,
+  ],
+  ['a put', `void (await engine.table('rows')).put('a', 'b')`, 1],
+  [
+    'a commit',
+    `await engine.topic('t'); await engine.transaction('t', (tx) => tx.send('t', { value: 'a' }).then(() => process.exit(0)))`,
+    1,
+  ],
+  ['nothing', `await (await engine.topic('t')).send({ value: 'a' })`, 0],
+])('process.exit tells by its code whether %s is left behind', async (_, last, code) => {
+  const program = `import { Engine } from 'millrace'
+    import { connect } from 'millrace/client'
+    const settings = { 'transaction.state.log.num.partitions': 1 }
+    const engine = await Engine.open({ memory: true, listeners: 'PLAINTEXT://127.0.0.1:0', settings })
+    const log = await engine.topic('lines')
+    ${last}
+    process.exit()`
+  const stderr = code === 0 ? '' : expect.stringContaining('1 record was not acknowledged')
+  expect(await run(program)).toEqual({ code, stdout: '', stderr })
+})
+
 test('a program that exits without a word to the engine exits as it says, and keeps what was flushed', async () => {
   expect(
     await run(`import { Engine } from 'millrace'; ${open}; log.append(0, { value: 'more' }); process.exit(7)`),
