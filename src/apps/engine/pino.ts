@@ -108,6 +108,7 @@ class LineStream extends Writable {
   /** It is null until the topic is open. */
   #lines: LineQueue | null = null
   #forwarding: SharedForwarding | null = null
+  #creating: Promise<unknown> | null = null
   #overdue: NodeJS.Timeout | undefined
   /** The start of a line whose newline has not come yet. */
   #rest = ''
@@ -125,6 +126,7 @@ class LineStream extends Writable {
       memoryBytes: MEMORY_BYTES,
       sendTimeoutMs: TIMER_MS_MAX,
       onNotice: writeNotice,
+      onMissingTopic: () => this.#createAgain(),
     })
   }
 
@@ -202,6 +204,13 @@ class LineStream extends Writable {
       throw new InvalidTopicError(`${topic} has ${opened.partitions} partitions, and no partition ${this.#partition}`)
     const lineBytesMax = Number(configs.get('max.message.bytes')) - BATCH_OVERHEAD_BYTES
     return new LineQueue(this.#log, opened, this.#partition, lineBytesMax)
+  }
+
+  /** The options name the topic with its configs, and the program has no call by which it could create it. */
+  #createAgain(): void {
+    this.#creating ??= this.#openTopic()
+      .catch(() => undefined)
+      .finally(() => (this.#creating = null))
   }
 
   #append(text: string): Promise<void> {

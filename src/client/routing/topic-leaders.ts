@@ -38,14 +38,13 @@ export class TopicLeaders {
   behindForMs = 0
   #behindSinceMs: number | null = null
   #turn = 0
-  /** Only a writer's failure since the last refresh brings a deleted topic back, and no reader's or idle producer's. */
-  #isWanted = true
-  #isMissing = false
+  /** No broker has known the topic at any refresh that began between these times. It is null if the last one did. */
+  #missing: { readonly sinceMs: number; readonly untilMs: number } | null = null
   #isClosed = false
   readonly #alarm = new Alarm()
 
   /**
-   * A producer allows automatic topic creation, and outlasts any outage while it has nothing to write.
+   * A producer outlasts any outage while it has nothing to write.
    * A consumer ends when the topic or all brokers are gone.
    */
   constructor(router: Router, topic: string, role: 'producer' | 'consumer') {
@@ -55,7 +54,17 @@ export class TopicLeaders {
   }
 
   /** Looks the topic up. From then until the router closes, `onLost` is called if the caller cannot continue. */
-  async open(onLost: (error: unknown) => void, mayBeNew = this.#isProducer): Promise<void> {
+  async open(
+    onLost: (error: unknown) => void,
+    mayBeNew = this.#isProducer,
+    mayCreate = this.#isProducer,
+  ): Promise<void> {
+    await this.find(mayBeNew, mayCreate)
+    this.#keepCurrent().catch((error) => this.#isClosed || onLost(error))
+  }
+
+  /** Only this look-up may have the brokers create the topic, so no write brings a deleted one back. */
+  async find(mayBeNew: boolean, mayCreate: boolean): Promise<void> {
     const { notify, createdTopics } = this.router
     const failures = new Failures(
       this.topic,
@@ -65,8 +74,7 @@ export class TopicLeaders {
     const beganMs = realClock.nowMs()
     for (;;) {
       try {
-        this.#isWanted = true
-        await this.refresh()
+        await this.refresh(mayCreate)
         break
       } catch (error) {
         const code = error instanceof RefusedError ? error.code : ErrorCode.None
@@ -78,7 +86,6 @@ export class TopicLeaders {
       }
     }
     createdTopics.delete(this.topic)
-    this.#keepCurrent().catch((error) => this.#isClosed || onLost(error))
   }
 
   get topicId(): string {
@@ -87,7 +94,14 @@ export class TopicLeaders {
 
   /** No broker knew the topic at the last refresh. */
   get isMissing(): boolean {
-    return this.#isMissing
+    return this.#missing !== null
+  }
+
+  /** Whether the topic was still missing after that time, and for longer than a broker takes to learn of a new one. */
+  isDeletedAfter(timeMs: number): boolean {
+    const missing = this.#missing
+    if (missing === null || this.router.createdTopics.has(this.topic)) return false
+    return missing.untilMs > timeMs && missing.untilMs - missing.sinceMs >= CREATION_MS
   }
 
   get partitionCount(): number {
@@ -128,11 +142,6 @@ export class TopicLeaders {
     this.#alarm.ring()
   }
 
-  refreshForWrite(): void {
-    this.#isWanted = true
-    this.refreshSoon()
-  }
-
   /** Ends the refreshes before the router closes. */
   readonly close = (): void => {
     this.#isClosed = true
@@ -165,9 +174,8 @@ export class TopicLeaders {
     }
   }
 
-  async refresh(): Promise<void> {
-    const mayCreate = this.#isProducer && this.#isWanted
-    this.#isWanted = false
+  async refresh(mayCreate = false): Promise<void> {
+    const askedMs = realClock.nowMs()
     const { response, sole, hash } = await this.router
       .atAny(this.#turn++, async (broker) => {
         const response = await watchedMetadataOf(broker, this.topic, mayCreate)
@@ -178,11 +186,12 @@ export class TopicLeaders {
         return { response, sole, hash: isKnown ? undefined : await this.lookUpHash?.(broker, this.topic) }
       })
       .catch((error) => {
-        this.#isMissing = hasCode(error, ErrorCode.UnknownTopicOrPartition)
+        const isMissing = hasCode(error, ErrorCode.UnknownTopicOrPartition)
+        this.#missing = isMissing ? { sinceMs: this.#missing?.sinceMs ?? askedMs, untilMs: askedMs } : null
         this.refusal = isTransient(error) ? null : error
         throw error
       })
-    this.#isMissing = false
+    this.#missing = null
     this.refusal = null
     const { topicId, partitions } = response.topics[0]!
     if (topicId === this.#formerTopicId) return
@@ -191,6 +200,7 @@ export class TopicLeaders {
       if (!this.#isProducer && !this.router.isService) throw recreatedError(this.topic)
       this.#formerTopicId = this.#topicId
       this.#leaderships.length = 0
+      this.router.createdTopics.delete(this.topic)
     }
     this.#topicId = topicId
     if (hash !== undefined) this.requiredHash = hash

@@ -40,15 +40,28 @@ test('a producer, both kinds of consumer and a worker use an added partition fro
   await expect.poll(() => seen.size).toBe(6)
 })
 
-test('reading a deleted topic fails, and only a send brings it back', async () => {
+test('reads and sends of a deleted topic fail, and only an explicit call brings it back', async () => {
   const { log } = await open()
   const topic = await log.topic('gone', { partitions: 1 })
   await fill(topic, 3)
   await millrace('topic delete gone')
   await expect(valuesIn(topic)).rejects.toMatchObject({ code: 'ERR_TOPIC_NOT_FOUND' })
+  const missing = { code: 'ERR_TOPIC_NOT_FOUND', mayBeWritten: false }
+  await Promise.all([
+    expect(topic.send({ value: 'refused' })).rejects.toMatchObject(missing),
+    ...['gone', 'gone-never'].map((name) =>
+      expect(log.transaction(name, (tx) => tx.send(name, { value: 'refused' }))).rejects.toMatchObject({
+        cause: missing,
+      }),
+    ),
+  ])
   expect(await millrace('topic list')).not.toContain('gone')
+
+  await log.topic('gone')
   expect(await topic.send({ value: 'again' })).toEqual({ partition: 0, offset: 0 })
   expect(await valuesIn(topic)).toEqual(['again'])
+  await log.admin.deleteTopic('gone')
+  expect(await (await log.topic('gone')).send({ value: 'at once' })).toEqual({ partition: 0, offset: 0 })
 })
 
 test('after an unclean election every stored position resumes where the logs differ, not at the start or past new records', async () => {

@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import { headerListOf } from '../../../client/log/headers.ts'
 import type { HeaderValues, LogRecord } from '../../../client/log/records.ts'
 import type { Log } from '../log.ts'
+import type { Topic } from '../topic.ts'
 
 type Bytes = Uint8Array | string | null | undefined
 
@@ -80,6 +81,13 @@ export function producerOf(log: Log) {
     return Array.from(firstOffsets, ([partition, offset]) => {
       return { topicName: name, partition, errorCode: 0, baseOffset: `${offset}` }
     })
+  }
+
+  function open(name: string): Promise<Topic> {
+    const opening = log.topic(name)
+    topics.set(name, opening)
+    opening.catch(() => topics.delete(name))
+    return opening
   }
 
   async function sendBatch({ topicMessages }: { readonly topicMessages: readonly TopicMessages[] }) {
