@@ -71,11 +71,11 @@ async function sendLetter(context: ConsumerContext, name: string, record: Delive
 }
 
 /**
- * The headers are those of a share group's dead letters (KIP-1191), so the same tools read both. There, `failure` has
+ * @internal The headers are those of a share group's dead letters (KIP-1191), so the same tools read both. There, `failure` has
  * the error.
  */
-function factsOf(
-  { topic, partition, offset }: Delivered,
+export function factsOf(
+  { topic, partition, offset }: Pick<Delivered, 'topic' | 'partition' | 'offset'>,
   group: string,
   message: string,
   attempts: number,

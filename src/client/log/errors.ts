@@ -205,7 +205,7 @@ export function appendError(code: number, partition: string): EngineError {
       // A batch that the log has taken before its write met the full disk is stored once there is space.
       return inDoubt(new DiskFullError(`${partition} takes no records: the disk is full`))
     case ErrorCode.InvalidRecord:
-      return new AppendRefusedError(`${partition} is compacted and takes no record without a key`)
+      return new AppendRefusedError(`${partition} is compacted and takes no record without a key`, { cause: { code } })
   }
   return new AppendRefusedError(`${partition} rejected an append: ${NAMES.get(code) ?? code}`)
 }

@@ -227,7 +227,7 @@ test('lines are stored when logger.flush calls back', async () => {
   await engine.close()
 })
 
-test('forwarding gets past a record that the cluster can never take, and counts it', async () => {
+test('forwarding sets a record aside that the cluster can never take, and sends the others once', async () => {
   const local = await Engine.open({ memory: true })
   const remote = await Engine.open({ memory: true, listeners })
   const target = await remote.topic('events', { config: { 'max.message.bytes': 2000 } })
@@ -240,8 +240,76 @@ test('forwarding gets past a record that the cluster can never take, and counts 
   local.forward('events', { bootstrap: remote.bootstrap! }).on('givenUp', ({ offset }) => givenUp.push(offset))
   await expect.poll(() => valuesIn(target)).toEqual(['a', 'c'])
   await expect.poll(() => givenUp).toEqual([1])
+  expect(await valuesIn(await local.topic('dlq.forward.events'))).toEqual(['b'.repeat(3000)])
+  expect(await local.admin.describeConfig({ topic: 'dlq.forward.events' })).toMatchObject({ 'retention.ms': '-1' })
   await local.close()
   await remote.close()
+})
+
+test.each(['a cluster', 'an engine'])(
+  'forwarding to %s waits at a record from the future, and sets an invalid one aside',
+  async (kind) => {
+    const notices: string[] = []
+    const local = await Engine.open({ memory: true, onNotice: (notice) => notices.push(notice) })
+    const remote = await Engine.open({ memory: true, listeners })
+    const config = { 'cleanup.policy': 'compact', 'message.timestamp.after.max.ms': 1000 }
+    const target = await remote.topic('events', { config })
+    const source = await local.topic('events')
+    const early = { key: 'b', value: 'early', timestamp: Date.now() + 600_000 }
+    await source.appendMany(0, [{ key: 'a', value: 'first' }, { value: 'no key' }, early, { key: 'c', value: 'last' }])
+
+    const destination = kind === 'an engine' ? remote : { bootstrap: remote.bootstrap! }
+    const waiting = local.forward('events', destination)
+    await until(() => notices.some((notice) => notice.includes('offset 2 waits')))
+    await waiting.close()
+    expect(await valuesIn(target)).toEqual(['first'])
+
+    local.forward('events', destination)
+    await remote.admin.setConfig({ topic: 'events' }, { 'message.timestamp.after.max.ms': 3_600_000 })
+    await expect.poll(() => valuesIn(target)).toEqual(['first', 'early', 'last'])
+    expect(await valuesIn(await local.topic('dlq.forward.events'))).toEqual(['no key'])
+    await local.close()
+    await remote.close()
+  },
+)
+
+test('forwarding does not create a deleted topic again, and goes on when somebody does', async () => {
+  const notices: string[] = []
+  const local = await Engine.open({ memory: true, onNotice: (notice) => notices.push(notice) })
+  const remote = await Engine.open({ memory: true })
+  const source = await local.topic('events')
+  const forwarding = local.forward('events', remote)
+  await source.send({ value: 'before' })
+  await until(() => forwarding.stats().handled === 1)
+
+  await remote.deleteTopic('events')
+  await source.send({ value: 'after' })
+  await until(() => notices.some((notice) => notice.includes('offset 1 waits')))
+  expect(remote.topics()).toEqual([])
+  const target = await remote.topic('events')
+  await expect.poll(() => valuesIn(target)).toEqual(['after'])
+  await local.close()
+  await remote.close()
+})
+
+test('the pino transport creates its deleted topic again with its own configs, and loses no later line', async () => {
+  const bootstrap = `127.0.0.1:${await freePort()}`
+  const options = { dir: `${directory}/deleted`, topic: 'lines', settings, listeners: `PLAINTEXT://${bootstrap}` }
+  const child = launch(`const pino = require('pino')
+    const logger = pino(pino.transport({ target: require('path').resolve('dist/esm/pino.js'), options: ${JSON.stringify(options)} }))
+    logger.info('before')
+    logger.flush(async () => {
+      const log = await require('millrace/client').connect({ bootstrap: '${bootstrap}' })
+      await log.admin.deleteTopic('lines')
+      logger.info('after')
+      logger.flush((error) => console.log(error ?? 'flushed'))
+    })
+    setInterval(() => {}, 1000)`)
+  await child.waitForOutput(/flushed/)
+  await child.kill()
+  const engine = await Engine.open({ dir: options.dir, settings })
+  expect(await valuesIn(await engine.topic('lines', { durability: 'os' }))).toEqual([expect.stringContaining('after')])
+  await engine.close()
 })
 
 test("an engine's close reports the appends that have failed", async () => {
