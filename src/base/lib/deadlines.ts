@@ -18,6 +18,10 @@ export class Deadlines<Item extends Timed> {
     return this.#heap.length
   }
 
+  some(isMatch: (item: Item) => boolean): boolean {
+    return this.#heap.some(isMatch)
+  }
+
   add(item: Item): void {
     item.heapIndex = this.#heap.length
     this.#heap.push(item)

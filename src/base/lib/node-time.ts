@@ -7,6 +7,7 @@
 // Thread: any. The control thread keeps both times in shared memory: see server/broker/time/README.md. Every reading is
 // checked, so no thread goes by a jump even once.
 
+import { CLOCK_STEPS_BYTES, ClockSteps } from './clock-steps.ts'
 import type { Clock } from './env.ts'
 import { SKIPPED_TIME_BYTES, SkippedTime } from './skipped-time.ts'
 
@@ -23,16 +24,16 @@ const TRUSTED = 1
 const TOLERANCE = 2
 /** This one is a monotonic time: see `awaitsCheck`. */
 const AWAITED_UNTIL = 3
-/** The stamps were last seen at this distance, and have had no jump since that monotonic time. NaN is a jump now. */
+/** The stamps were last seen at this distance, and at that monotonic time. */
 const STAMPS = 4
-const STEADY_SINCE = 5
+const STAMPS_SEEN = 5
 /** During a doubted jump ahead, expiry is this far behind the trusted time: see `WallClockGuard.lagMs`. */
 const LAG = 6
 const DISTANCES = 7
 const DISTANCES_BYTES = DISTANCES * Float64Array.BYTES_PER_ELEMENT
 
 export function createTimeMemory(): SharedArrayBuffer {
-  const memory = new SharedArrayBuffer(DISTANCES_BYTES + SKIPPED_TIME_BYTES)
+  const memory = new SharedArrayBuffer(DISTANCES_BYTES + CLOCK_STEPS_BYTES + SKIPPED_TIME_BYTES)
   new Float64Array(memory, 0, DISTANCES).fill(Number.NaN)
   return memory
 }
@@ -41,13 +42,15 @@ export class NodeTime {
   /** This is the machine's clock. The other one's wall time is `stampMs`. */
   readonly ownClock: Clock
   readonly stampingClock: Clock
+  readonly steps: ClockSteps
   readonly skipped: SkippedTime
   readonly #distances: Float64Array
 
   constructor(clock: Clock, memory: SharedArrayBuffer) {
     this.ownClock = clock
     this.stampingClock = { nowMs: () => clock.nowMs(), sleep: (ms) => clock.sleep(ms), wallMs: () => this.stampMs() }
-    this.skipped = new SkippedTime(memory, DISTANCES_BYTES)
+    this.steps = new ClockSteps(memory, DISTANCES_BYTES)
+    this.skipped = new SkippedTime(memory, DISTANCES_BYTES + CLOCK_STEPS_BYTES)
     this.#distances = new Float64Array(memory, 0, DISTANCES)
   }
 
@@ -87,19 +90,41 @@ export class NodeTime {
     this.#distances[TOLERANCE] = toleranceMs
   }
 
-  /** Notes whether the stamps have jumped since the last call. Such a jump counts as this old. */
-  watchStamps(ageMs: number): void {
+  /** Adds a step if the stamps have made one since the last call, and returns whether they have. */
+  watchStamps(): boolean {
+    const distances = this.#distances
     const nowMs = this.ownClock.nowMs()
     const distanceMs = this.stampMs(nowMs) - nowMs
-    if (!this.#isSteadyAt(distanceMs)) this.#distances[STEADY_SINCE] = nowMs - ageMs
-    this.#distances[STAMPS] = distanceMs
+    const hasStepped = !this.knowsStepsTo(nowMs + distanceMs, nowMs)
+    if (hasStepped) {
+      // Slewing may have moved the stamps a little since they were seen.
+      const lastMs = Math.ceil(nowMs + distances[STAMPS]!) + STEP_MS_MAX
+      const nextMs = Math.floor(distances[STAMPS_SEEN]! + distanceMs) - STEP_MS_MAX
+      this.steps.add({ lastMs, nextMs, byMs: Math.round(distanceMs - distances[STAMPS]!) })
+    }
+    distances[STAMPS] = distanceMs
+    distances[STAMPS_SEEN] = nowMs
+    return hasStepped
   }
 
-  /** Returns the stamp from which on the stamps have kept pace with the time that passes. */
-  steadyFromMs(): number {
-    const nowMs = this.ownClock.nowMs()
-    const distanceMs = this.stampMs(nowMs) - nowMs
-    return distanceMs + (this.#isSteadyAt(distanceMs) ? this.#distances[STEADY_SINCE]! : nowMs)
+  /** Whether `steps` has each step up to this stamp, which was just read. It lacks one until the next watch. */
+  knowsStepsTo(stampMs: number, nowMs = this.ownClock.nowMs()): boolean {
+    return !(Math.abs(stampMs - nowMs - this.#distances[STAMPS]!) > STEP_MS_MAX)
+  }
+
+  /** Returns the latest stamp that is sure to be this old, both by `expiryMs` and in elapsed time. */
+  stampOlderThan(ageMs: number): number {
+    const stampMs = this.stampMs()
+    if (!this.knowsStepsTo(stampMs)) return Number.NEGATIVE_INFINITY
+    let olderMs = stampMs - ageMs
+    for (const { nextMs, byMs } of this.steps.list().reverse())
+      if (byMs > 0 && olderMs < nextMs + 2 * STEP_MS_MAX) olderMs -= byMs
+    return Math.min(olderMs, this.expiryMs() - ageMs)
+  }
+
+  /** Whether other nodes give stamps too. */
+  get hasMajority(): boolean {
+    return !Number.isNaN(this.#distances[MAJORITY]!)
   }
 
   /** Returns the result of the first check. */
@@ -125,10 +150,6 @@ export class NodeTime {
     const nowMs = this.ownClock.nowMs()
     const jumpMs = this.#jumpMs(nowMs, this.agreedMs(nowMs))
     return jumpMs > 0 ? jumpMs + this.#distances[LAG]! : Math.abs(jumpMs)
-  }
-
-  #isSteadyAt(distanceMs: number): boolean {
-    return Math.abs(distanceMs - this.#distances[STAMPS]!) <= STEP_MS_MAX
   }
 
   #jumpMs(nowMs: number, agreedMs: number): number {

@@ -1,4 +1,4 @@
-// Rows that expire, on a single node that doubts a jump of its clock.
+// Rows that expire, and ids, on a single node whose clock jumps.
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../src/base/lib/units.ts'
@@ -6,6 +6,7 @@ import { millrace } from '../../apps/cli/millrace.ts'
 import { connect } from '../../apps/node-api/package.ts'
 import { startBroker } from '../../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
+import { freePort } from '../../kit/ports.ts'
 import { SettableClock } from '../../kit/settable-clock.ts'
 import { until } from '../../kit/until.ts'
 
@@ -14,16 +15,21 @@ const CONFLICT = { code: 'ERR_KEY_CONFLICT' }
 async function nodeWithClock() {
   const directory = temporaryDirectory('clock-jumps')
   const clock = new SettableClock(join(directory, 'clock'))
-  const settings = { 'log.retention.check.interval.ms': 100 }
-  const broker = await startBroker({ directory: join(directory, 'data'), settings, ...clock.launch })
-  const bootstrap = `127.0.0.1:${broker.port}`
+  const bootstrap = `127.0.0.1:${await freePort()}`
+  const settings = { 'log.retention.check.interval.ms': 100, listeners: `PLAINTEXT://${bootstrap}` }
+  const launch = { directory: join(directory, 'data'), settings, ...clock.launch }
+  let broker = await startBroker(launch)
   const log = await connect({ bootstrap, onNotice: () => undefined })
   onTestFinished(async () => {
     await log.close()
     await broker.kill()
     await removeDirectory(directory)
   })
-  return { broker, bootstrap, clock, log }
+  const restart = async () => {
+    await broker.stop()
+    broker = await startBroker(launch)
+  }
+  return { broker, bootstrap, clock, log, restart }
 }
 
 /** Resolves to the timestamp that the node gives a record now. */
@@ -61,6 +67,33 @@ test.each([
   await until(() => broker.log.includes('the clock is trusted again'))
   await expect(holder.put('new', 'holder', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
   expect(await millrace('get locks older', bootstrap)).toContain('holder')
+})
+
+test.each([
+  ['ahead', 15 * MINUTE_MS],
+  ['back', -15 * MINUTE_MS],
+])('after a trusted step %s and after a restart, ids and leases count elapsed time', async (_, stepMs) => {
+  const { clock, log, restart } = await nodeWithClock()
+  const open = () => log.table('locks', { partitions: 1 })
+  const first = await open()
+  await first.put('long', 'holder', { lastOffset: null, id: 'before', ttlMs: 10 * MINUTE_MS })
+  await first.put('short', 'holder', { lastOffset: null, ttlMs: 2000 })
+  clock.set(stepMs)
+  await until(async () => Math.abs((await stampOf(log)) - Date.now() - stepMs) < MINUTE_MS)
+  await first.put('other', 'value', { id: 'after' })
+
+  const check = async (table: typeof first) => {
+    await table.refresh()
+    expect(await table.put('long', 'holder', { id: 'before' })).toMatchObject({ isDuplicate: true })
+    expect(await table.put('other', 'value', { id: 'after' })).toMatchObject({ isDuplicate: true })
+    await expect(table.put('long', 'rival', { lastOffset: null })).rejects.toMatchObject(CONFLICT)
+  }
+  await check(first)
+  await check(await open())
+  await until(() => first.get('short') === undefined)
+  await first.put('short', 'rival', { lastOffset: null, ttlMs: MINUTE_MS })
+  await restart()
+  await check(await open())
 })
 
 test('a second jump does not end a lease that was taken after the first', async () => {

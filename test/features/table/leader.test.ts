@@ -49,7 +49,7 @@ async function partition(topic: string, configs = {}) {
       conditionBytes({ topicId, partitionCount: 1, fromOffset, lastEpoch: -1, checkedKeys, ...changes }),
     )
   }
-  return { send, put }
+  return { send, put, topicId }
 }
 
 test.each([
@@ -111,18 +111,33 @@ test("a verdict that rests on an expiry holds only within its times, by the lead
   const earlier = Date.now() - 3_600_000
   const later = Date.now() + 3_600_000
   const within = (notBeforeMs: number, beforeMs: number) =>
-    put(['a'], 0, { times: { notBeforeMs, beforeMs, doubtMs: 0, steadyFromMs: 0 } })
+    put(['a'], 0, { times: { notBeforeMs, beforeMs, stepMark: 1 } })
   expect(await within(later, Number.POSITIVE_INFINITY)).toBe('conflict, ends at 0')
   expect(await within(0, earlier)).toBe('conflict, ends at 0')
   expect(await within(earlier, later)).toBe(0)
 })
 
-test('a verdict by a doubt that the leader no longer has takes no lease before its time', async () => {
-  const { put } = await partition('doubted')
-  const doubtMs = 7_200_000
-  const expiresAt = Date.now() + 3_600_000
-  const times = { notBeforeMs: expiresAt - doubtMs, beforeMs: Number.POSITIVE_INFINITY, doubtMs, steadyFromMs: 0 }
+test("a verdict by other steps than the leader's takes no lease, and neither does one by a doubt of 0.6.0", async () => {
+  const { put, send, topicId } = await partition('stepped')
+  const times = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY, stepMark: 4711 }
   expect(await put(['a'], 0, { times })).toBe('conflict, ends at 0')
+
+  const bytes = conditionBytes({
+    topicId,
+    partitionCount: 1,
+    fromOffset: 0,
+    lastEpoch: -1,
+    checkedKeys: bitsOf([]),
+    times,
+  })
+  const ofLastRelease = (doubtMs: number) => {
+    const copy = Buffer.from(bytes)
+    copy.writeDoubleBE(doubtMs, 52)
+    copy.writeDoubleBE(Date.now(), 60)
+    return copy
+  }
+  expect(await send(batchWith(['a']), ofLastRelease(7_200_000))).toBe('conflict, ends at 0')
+  expect(await send(batchWith(['a']), ofLastRelease(0))).toBe(0)
 })
 
 test("a leader without its cluster's time takes no verdict that rests on an expiry", () => {
@@ -130,7 +145,7 @@ test("a leader without its cluster's time takes no verdict that rests on an expi
   const image = { topics: { byId: () => null, partitionCountOf: () => 1 } }
   const conditions = new Conditions({ time, image } as never, () => time.stampMs())
   const topicId = uuid(1)
-  const times = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY, doubtMs: 0, steadyFromMs: 0 }
+  const times = { notBeforeMs: 0, beforeMs: Number.POSITIVE_INFINITY, stepMark: 1 }
   const bytes = conditionBytes({
     topicId,
     partitionCount: 1,

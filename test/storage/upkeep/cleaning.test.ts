@@ -32,7 +32,7 @@ test.each([
   })
   const options = {
     logs: () => new Set([log]),
-    time: { expiryMs: () => 1, doubtMs: () => 0 },
+    time: { expiryMs: () => 1, doubtMs: () => 0, stampOlderThan: (ageMs: number) => 1 - ageMs },
     isEnabled: true,
     backoffMs: 0,
     drainer: { drainTo: () => (isDraining ? draining : Promise.resolve()) },
@@ -62,7 +62,7 @@ test('a log whose passes fail is checked for damage once, and marked uncleanable
   const suspect = vi.fn()
   const options = {
     logs: () => new Set([log]),
-    time: { expiryMs: () => 1, doubtMs: () => 0 },
+    time: { expiryMs: () => 1, doubtMs: () => 0, stampOlderThan: (ageMs: number) => 1 - ageMs },
     isEnabled: true,
     backoffMs: 0,
     drainer: { drainTo: done },
@@ -109,7 +109,7 @@ test('a pass whose segments are truncated under it ends quietly', async () => {
   })
   const options = {
     logs: () => new Set([log]),
-    time: { expiryMs: () => 1, doubtMs: () => 0 },
+    time: { expiryMs: () => 1, doubtMs: () => 0, stampOlderThan: (ageMs: number) => 1 - ageMs },
     isEnabled: true,
     backoffMs: 0,
     drainer: { drainTo: done },
@@ -133,7 +133,7 @@ test('a pass whose segments are truncated under it ends quietly', async () => {
 test('the time since the last scan grows while the shard does not tick', () => {
   const options = {
     logs: () => new Set(),
-    time: { expiryMs: () => 1, doubtMs: () => 0 },
+    time: { expiryMs: () => 1, doubtMs: () => 0, stampOlderThan: (ageMs: number) => 1 - ageMs },
     isEnabled: true,
     backoffMs: 10,
   }

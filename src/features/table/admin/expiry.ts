@@ -1,7 +1,8 @@
 // Reads when a record's row expires. Pure.
+import { shiftOf } from '../../../base/lib/clock-steps.ts'
 import type { LogRecord } from '../../../client/log/records.ts'
 import { TTL_HEADER } from '../model/condition.ts'
-import type { Doubt } from '../model/leader-facts.ts'
+import type { PartitionEnd } from './partition-ends.ts'
 
 /** Returns Infinity unless the record has a timestamp, and its last such header has decimal digits. */
 export function expiryOf({ headers, timestamp }: LogRecord): number {
@@ -11,10 +12,12 @@ export function expiryOf({ headers, timestamp }: LogRecord): number {
 }
 
 /**
- * A leader that doubts a jump of its clock stamps by a later time than it expires by. A row that was stamped since the
- * last jump goes by the later time, or a lease would last for the length of the jump. No jump may shorten an older
- * row's life. Returns by how much the row's time is ahead of the one of expiry.
+ * Returns by how much the leader's clock has stepped since it has stamped the record. A record from after the end is
+ * from after all steps that came with that end.
  */
-export function leadOf({ timestamp }: LogRecord, { doubtMs, steadyFromMs }: Doubt): number {
-  return timestamp >= steadyFromMs ? doubtMs : 0
+export function stepsSince(
+  record: Pick<LogRecord, 'offset' | 'timestamp'>,
+  { end, steps, latestMs }: PartitionEnd,
+): number {
+  return record.offset >= end || steps === null ? 0 : shiftOf(record.timestamp, steps, latestMs)
 }

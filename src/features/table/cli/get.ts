@@ -11,7 +11,7 @@ import { InputError, type Terminal } from '../../../apps/cli/terminal.ts'
 import { keyRuleOf } from '../../../client/admin/key-placement.ts'
 import { ignoreRefusal, RETRY_TIMEOUT_MS } from '../../../client/routing/retries.ts'
 import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
-import { expiryOf, leadOf } from '../admin/expiry.ts'
+import { expiryOf, stepsSince } from '../admin/expiry.ts'
 import type { KeyedRecord } from '../admin/feed.ts'
 import { type KeyScan, recordsOfKey } from '../admin/key-history.ts'
 import { placesOf } from '../admin/key-places.ts'
@@ -97,10 +97,9 @@ async function get(topic: string, key: Buffer, options: GetOptions, terminal: Te
     const newest = isOrdered ? lasts.at(-1)! : lasts.reduce(presentOf)
     if (newest.record.value === null)
       throw new InputError(`the key was deleted at offset ${newest.record.offset} of ${topic}-${newest.partition}`)
-    const expiryMs = expiryOf(newest.record)
     const end = ends.get(newest.partition)!
-    if (expiryMs <= end.clock.nowMs() + leadOf(newest.record, end))
-      throw new InputError(`the key has expired at ${new Date(expiryMs).toJSON()}`)
+    const expiryMs = expiryOf(newest.record) + stepsSince(newest.record, end)
+    if (expiryMs <= end.clock.nowMs()) throw new InputError(`the key has expired at ${new Date(expiryMs).toJSON()}`)
     await print(newest)
   } finally {
     router.close()

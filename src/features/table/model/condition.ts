@@ -7,12 +7,11 @@
 //   byte 20   16 bytes   topicId
 //   byte 36   the rest   checkedKeys
 //
-// The kind TIMED has `notBeforeMs`, `beforeMs`, `doubtMs` and `steadyFromMs` at byte 36, as float64, and `checkedKeys`
-// behind them.
+// The kind TIMED has `notBeforeMs`, `beforeMs`, 0 and the negated `stepMark` at byte 36, as float64, and `checkedKeys`
+// behind them. A client of 0.6.0 sends its leader's doubt in place of the 0, and no negative number after it.
 import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
 import { viewOf } from '../../../base/lib/view-of.ts'
 import { type Uuid, uuidFromWords, uuidToWords } from '../../../base/model/uuid.ts'
-import type { Doubt } from './leader-facts.ts'
 
 /** A record's id is the value of this header. If there are several, it is the last one. */
 export const ID_HEADER = 'millrace-id'
@@ -42,11 +41,10 @@ export interface Condition {
   readonly times?: Times
 }
 
-/**
- * The table has judged the batch by rows that expire, and by this doubt of the leader. So its verdicts hold only
- * between these times of the leader.
- */
-export interface Times extends Doubt {
+/** The table has judged the batch by rows that expire. So its verdicts hold only between these times of the leader. */
+export interface Times {
+  /** It names the steps of the leader's clock that the table has allowed for. It is 0 if the table knows of none. */
+  readonly stepMark: number
   readonly notBeforeMs: number
   readonly beforeMs: number
 }
@@ -71,8 +69,7 @@ export function conditionBytes(condition: Condition): Uint8Array {
   if (times !== undefined) {
     view.setFloat64(TIMES_AT, times.notBeforeMs)
     view.setFloat64(TIMES_AT + 8, times.beforeMs)
-    view.setFloat64(TIMES_AT + 16, times.doubtMs)
-    view.setFloat64(TIMES_AT + 24, times.steadyFromMs)
+    view.setFloat64(TIMES_AT + 24, -times.stepMark)
   }
   bytes.set(checkedKeys, keysAt(kind))
   return bytes
@@ -97,8 +94,8 @@ export function conditionIn(bytes: Uint8Array, recordCount: number): Condition |
       times: {
         notBeforeMs: view.getFloat64(TIMES_AT),
         beforeMs: view.getFloat64(TIMES_AT + 8),
-        doubtMs: view.getFloat64(TIMES_AT + 16),
-        steadyFromMs: view.getFloat64(TIMES_AT + 24),
+        // A verdict by a doubt fits no leader's steps.
+        stepMark: view.getFloat64(TIMES_AT + 16) === 0 ? Math.max(0, -view.getFloat64(TIMES_AT + 24)) : Number.NaN,
       },
     }),
   }

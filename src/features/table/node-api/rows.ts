@@ -9,9 +9,9 @@
 import { isPromise } from 'node:util/types'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import { copyOf } from '../admin/committed-records.ts'
-import { expiryOf, leadOf } from '../admin/expiry.ts'
+import { expiryOf, stepsSince } from '../admin/expiry.ts'
 import type { KeyedRecord } from '../admin/feed.ts'
-import type { Doubt } from '../model/leader-facts.ts'
+import type { PartitionEnd } from '../admin/partition-ends.ts'
 import { TableError } from './errors.ts'
 import { bytesOfName, shownKey } from './keys.ts'
 import { LargeMap } from './large-map.ts'
@@ -40,10 +40,11 @@ interface ReduceFailure {
   readonly error: TableError
 }
 
-/** `deadlineMs` is by the time with which the partition's leader expires things. */
+/** `deadlineMs` is by the present clock of the partition's leader. */
 export interface Expiry extends Timed {
-  /** This is the same moment by the time that has stamped the row. */
+  /** This is the same moment by the clock that has stamped the row. */
   readonly expiresAt: number
+  readonly timestamp: number
   readonly key: string
   readonly partition: number
   readonly offset: number
@@ -57,8 +58,8 @@ export interface RowsOptions {
   readonly reduce: TableOptions<unknown, unknown>['reduce']
   /** Returns the time of the partition's leader. */
   nowMsOf(partition: number): number
-  /** The result for a partition never changes. */
-  doubtOf(partition: number): Doubt
+  /** Returns the end with the leader's steps. All ends that it returns give a row the same deadline. */
+  endOf(partition: number): PartitionEnd
   onReduceFailure(error: TableError): void
 }
 
@@ -137,9 +138,10 @@ export class Rows {
     const expiresAt = expiryOf(record)
     if (row === undefined || !Number.isFinite(expiresAt)) return
 
-    const deadlineMs = expiresAt - leadOf(record, this.#options.doubtOf(partition))
+    const deadlineMs = expiresAt + stepsSince(record, this.#options.endOf(partition))
     const isAnnounced = deadlineMs <= this.#options.nowMsOf(partition)
-    row.expiry = { key, partition, offset: row.offset, expiresAt, deadlineMs, heapIndex: -1, isAnnounced }
+    const { offset, timestamp } = record
+    row.expiry = { key, partition, offset, timestamp, expiresAt, deadlineMs, heapIndex: -1, isAnnounced }
     this.bytes += EXPIRY_BYTES
     if (!this.#expiring.has(partition)) this.#expiring.set(partition, new Deadlines())
     if (isAnnounced) this.expired.add(row.expiry)
@@ -172,6 +174,13 @@ export class Rows {
   hasExpiredEarly(partition: number, leaderMs: number): boolean {
     for (const expiry of this.expired) if (expiry.partition === partition && expiry.deadlineMs > leaderMs) return true
     return false
+  }
+
+  /** Whether the steps of this end give a row of the partition another deadline than it has. */
+  hasOtherDeadlines(partition: number, end: PartitionEnd): boolean {
+    const differs = (expiry: Expiry) =>
+      expiry.partition === partition && expiry.expiresAt + stepsSince(expiry, end) !== expiry.deadlineMs
+    return this.expired.values().some(differs) || (this.#expiring.get(partition)?.some(differs) ?? false)
   }
 
   /** Returns about how many bytes such a value would add to the key's stored row. */
@@ -232,7 +241,7 @@ export class Rows {
 export function shownRow(row: StoredRow | undefined): TableRow<unknown> | undefined {
   if (row === undefined) return undefined
   const { offset, data, decoder, expiry } = row
-  const rest = expiry === undefined ? { offset } : { offset, expiresAt: expiry.expiresAt }
+  const rest = expiry === undefined ? { offset } : { offset, expiresAt: expiry.deadlineMs }
   return decoder === null
     ? { value: data, ...rest }
     : withValue(rest, () => decoder(bytesOfName(data as string), offset))

@@ -9,9 +9,10 @@ import { KEY_HASHES } from '../../../base/model/key-hashes.ts'
 import type { FetchBudget } from '../../../client/consumer/fetcher.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { CommittedRecords } from '../admin/committed-records.ts'
+import { stepsSince } from '../admin/expiry.ts'
 import { type FedBatch, Feed, type KeyedRecord } from '../admin/feed.ts'
 import type { LeaderClock, PartitionEnd } from '../admin/partition-ends.ts'
-import { DRIFT_MS_MAX, haveStampsJumped } from '../model/leader-facts.ts'
+import { DRIFT_MS_MAX, markOf } from '../model/leader-facts.ts'
 import { TableError } from './errors.ts'
 import { bytesOfName, idOf, shownKey } from './keys.ts'
 import { hashedKey, type Layout } from './layout.ts'
@@ -63,6 +64,8 @@ export class Moment {
 export class PartitionState {
   /** The leader has said this before the reader began. */
   readonly first: PartitionEnd
+  /** This is the first end that came with the leader's present steps. The clock is from after those. */
+  stepped: PartitionEnd
   clock: LeaderClock
   position: number
   lastEpoch = NO_EPOCH
@@ -72,8 +75,13 @@ export class PartitionState {
 
   constructor(first: PartitionEnd) {
     this.first = first
+    this.stepped = first
     this.clock = first.clock
     this.position = first.start
+  }
+
+  get stepMark(): number {
+    return stepMarkOf(this.stepped)
   }
 }
 
@@ -117,7 +125,7 @@ export class TableReader {
       values,
       reduce,
       nowMsOf: (partition) => this.partitions[partition]!.clock.nowMs(),
-      doubtOf: (partition) => ends.get(partition)!,
+      endOf: (partition) => this.partitions[partition]!.stepped,
       onReduceFailure: ({ message }) =>
         this.#reduceFailureCount++ < REDUCE_NOTICES_MAX && leaders.router.notify(message),
     })
@@ -157,14 +165,19 @@ export class TableReader {
   }
 
   /** The reader becomes outdated if the log no longer has what it has read, or if its rows' deadlines are wrong. */
-  learn(partition: number, { start, lossMs, doubtMs, steadyFromMs, clock }: PartitionEnd): void {
+  learn(partition: number, end: PartitionEnd): void {
+    const { start, lossMs, clock } = end
     const state = this.partitions[partition]!
-    // The rows are shown until the next reader has loaded, so they keep the clock that fits their deadlines.
-    if (Math.abs(doubtMs - state.first.doubtMs) > DRIFT_MS_MAX || haveStampsJumped(state.first, steadyFromMs)) {
-      this.#options.onOutdated(`the clock of partition ${partition}'s leader has jumped, or is trusted again`)
-      return
-    }
     const reckonedMs = state.clock.nowMs()
+    if (stepMarkOf(end) !== state.stepMark) {
+      // The rows are shown until the next reader has loaded, so they keep the clock that fits their deadlines.
+      if (this.rows.hasOtherDeadlines(partition, end)) {
+        this.#options.onOutdated(`the clock of partition ${partition}'s leader has jumped`)
+        return
+      }
+      state.stepped = end
+      state.clock = clock
+    }
     state.clock = state.clock.combinedWith(clock)
     const latestMs = state.clock.nowMs() + DRIFT_MS_MAX
     if (reckonedMs > latestMs && this.rows.hasExpiredEarly(partition, latestMs))
@@ -174,10 +187,7 @@ export class TableReader {
   }
 
   expireIds(): void {
-    if (this.ids.bytes > 0)
-      this.ids.expire(
-        this.partitions.reduce((least, { clock }) => Math.min(least, clock.nowMs()), Number.POSITIVE_INFINITY),
-      )
+    this.ids.expire(realClock.nowMs())
   }
 
   close(): void {
@@ -208,10 +218,10 @@ export class TableReader {
     if (batch.hasGap) this.#onGap(partition, state, nextOffset)
     if (this.ended.aborted) return
 
-    const leaderMs = state.clock.nowMs()
+    const nowMs = realClock.nowMs()
     const idBytes = this.ids.bytes
     this.#heldBytes -= state.committed.heldBytes
-    for (const record of state.committed.add(batch)) this.#apply(partition, record, leaderMs)
+    for (const record of state.committed.add(batch)) this.#apply(partition, record, nowMs)
     this.#heldBytes += state.committed.heldBytes
     state.position = nextOffset
     state.lastEpoch = batch.leaderEpoch
@@ -222,7 +232,7 @@ export class TableReader {
     this.#options.onProgress()
   }
 
-  #apply(partition: number, record: KeyedRecord, leaderMs: number): void {
+  #apply(partition: number, record: KeyedRecord, nowMs: number): void {
     const { layout, isLoaded } = this
     const hashed = hashedKey(layout, record.key)
     const isProper = hashed % layout.partitionCount === partition
@@ -236,17 +246,21 @@ export class TableReader {
 
     const id = idOf(record)
     if (id !== null)
-      this.ids.add(key, id.toString('latin1'), record.offset, this.#storedMsOf(record, partition, leaderMs), leaderMs)
+      this.ids.add(key, id.toString('latin1'), record.offset, nowMs - this.#ageMsOf(record, partition), nowMs)
 
     if (!isLoaded) return
     if (!isProper) this.#tellOfMisplaced(key, partition)
     if (this.rows.announced(key) !== before) this.#options.onChange(key)
   }
 
-  /** A timestamp from another clock than the table's is used only where the time of the arrival is unknown. */
-  #storedMsOf({ timestamp }: KeyedRecord, partition: number, leaderMs: number): number {
-    if (this.partitions[partition]!.clock.isLeaders && this.#options.rules().hasLeadersTime) return timestamp
-    return this.isLoaded ? leaderMs : Math.min(leaderMs, timestamp)
+  /**
+   * Ids count by this process's monotonic clock. A record that has come since the reader began counts from its arrival,
+   * because its timestamp may be from after a step that the reader does not know of.
+   */
+  #ageMsOf(record: KeyedRecord, partition: number): number {
+    const { first } = this.partitions[partition]!
+    if (record.offset >= first.end) return 0
+    return Math.max(0, first.clock.nowMs() - record.timestamp - stepsSince(record, first))
   }
 
   #paceIds(addedBytes: number): void {
@@ -332,4 +346,8 @@ export class TableReader {
     const remedy = `First send to partition ${proper} what the key is to keep, and then a tombstone to partition ${partition}`
     return `${fact}. ${cause}. ${remedy}`
   }
+}
+
+function stepMarkOf({ steps }: PartitionEnd): number {
+  return steps === null ? 0 : markOf(steps)
 }

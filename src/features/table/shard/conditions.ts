@@ -10,7 +10,7 @@ import type { ShardPart } from '../../../server/shard/shard-part.ts'
 import { NO_POLICIES, type OfferedBatch } from '../../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { conditionIn, type Times } from '../model/condition.ts'
-import { haveStampsJumped } from '../model/leader-facts.ts'
+import { markOf } from '../model/leader-facts.ts'
 import { KeyWatch, type WatchTools } from './key-watch.ts'
 import { RecordHashes } from './record-hashes.ts'
 
@@ -73,21 +73,16 @@ export class Conditions implements ShardPart, WatchTools {
     return this.#sweepAtMs
   }
 
-  /**
-   * A row expires by one of the leader's two times, so both must fit. The stamp is from the start of the tick, and must
-   * not precede an expiry either, or two leases would overlap by it.
-   */
-  #isWithin(times: Times): boolean {
-    const { notBeforeMs, beforeMs, doubtMs } = times
+  /** The batch's stamp is from the start of the tick, and must not precede an expiry, or two leases would overlap. */
+  #isWithin({ notBeforeMs, beforeMs, stepMark }: Times): boolean {
     const { time } = this.#core
     // By such a time an expired lease could be renewed, and a new one could end early. The table tries again.
     if (!time.isChecked) return false
-    // A jump from behind to ahead can leave the size of the doubt as it was.
-    if (haveStampsJumped(times, time.steadyFromMs())) return false
-
-    const leaderMs = time.expiryMs()
-    const byStampMs = this.#stampMs() - doubtMs
-    return Math.min(leaderMs, byStampMs) >= notBeforeMs && Math.max(leaderMs, byStampMs) < beforeMs
+    const stampMs = this.#stampMs()
+    // A table that knows no steps goes by the time of expiry, which at least no long jump moves ahead.
+    const leaderMs = stepMark === 0 ? time.expiryMs() : time.stampMs()
+    if (stepMark !== 0 && (!time.knowsStepsTo(leaderMs) || stepMark !== markOf(time.steps.list()))) return false
+    return Math.min(leaderMs, stampMs) >= notBeforeMs && Math.max(leaderMs, stampMs) < beforeMs
   }
 
   #watchOf(log: PartitionLog): KeyWatch {

@@ -3,6 +3,7 @@
 //
 // Owner: the shard of the connection.
 
+import { CLOCKS_APART_MS_MAX } from '../../../base/lib/node-time.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { CURRENT_END, EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { ACCEPTED_LOSS } from '../../../cluster/metadata/accepted-losses.ts'
@@ -11,7 +12,7 @@ import type { ShardCore } from '../../../server/shard/shard-core.ts'
 import type { FeatureHost } from '../../../server/shard/shard-feature.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { HIGH_WATERMARK } from '../../../storage/log/read/commit-limit.ts'
-import { factsBytes } from '../model/leader-facts.ts'
+import { DRIFT_MS_MAX, factsBytes } from '../model/leader-facts.ts'
 
 export function currentEnds({ core, reading, options }: FeatureHost): RequestPolicy {
   const { ownerCalls } = reading
@@ -34,22 +35,23 @@ export function currentEnds({ core, reading, options }: FeatureHost): RequestPol
       const start = await ownerCalls.call(route, 'offsetFor', { ...query, timestamp: EARLIEST })
       const { image, time } = core
       const lossMs = ACCEPTED_LOSS.get(image, { topicId: route.topic.image.topicId, partition: route.partition }) ?? 0
-      // Before the check the two times differ by the node's downtime, which is no jump.
-      const doubtMs = time.isChecked ? time.doubtMs() : 0
-      // This is read second, so that a jump between the two only makes rows last longer.
-      const steadyFromMs = Math.max(0, time.steadyFromMs())
+      const leaderMs = time.stampMs()
+      // The control thread notes a step within seconds. Until then the age of no record can be told.
+      if (!time.knowsStepsTo(leaderMs)) return { errorCode: ErrorCode.LeaderNotAvailable }
+      const facts = {
+        leaderMs,
+        start: Math.min(start.offset, offset),
+        lossMs,
+        latestMs: leaderMs + (time.hasMajority ? CLOCKS_APART_MS_MAX : DRIFT_MS_MAX),
+        // Before the check the stamps may be wrong, so a table goes by the time of expiry, which is only behind.
+        steps: time.isChecked ? time.steps.list() : null,
+      }
       return {
         errorCode: error || start.error,
         offset,
         leaderEpoch,
         timestamp: image.topics.partitionCountOf(route.topic.image),
-        facts: factsBytes({
-          leaderMs: time.expiryMs(),
-          start: Math.min(start.offset, offset),
-          lossMs,
-          doubtMs,
-          steadyFromMs,
-        }),
+        facts: factsBytes(facts, time.expiryMs()),
       }
     },
   }

@@ -199,6 +199,7 @@ export function dueCompaction(
   timeMs: number,
   areAllInSync: boolean,
   doubtMs = 0,
+  youngAfterMs = timeMs - log.config.minCompactionLagMs,
 ): Compaction | null {
   const { config } = log
   const keyDrop = keyDropOf(log)
@@ -213,7 +214,7 @@ export function dueCompaction(
     return { ...job, endOffset, keptOffset: 0, movedKeys: keyDrop.keys }
   }
 
-  const isTooYoung = (run: Run) => minCompactionLagMs > 0 && dateOfRun(run) > timeMs - minCompactionLagMs
+  const isTooYoung = (run: Run) => minCompactionLagMs > 0 && dateOfRun(run) > youngAfterMs
   const firstYoungIndex = runs.findIndex(isTooYoung)
   const cleanableRuns = firstYoungIndex < 0 ? runs : runs.slice(0, firstYoungIndex)
   const dirtyRuns = cleanableRuns.filter((run) => run.endOffset > cleanOffset)

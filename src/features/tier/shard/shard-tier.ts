@@ -30,6 +30,7 @@ export function assembleTier(host: FeatureHost, relayToTierThread: RelayToTier |
     areAllInSync,
     trustedMs: () => core.time.expiryMs(),
     doubtMs: () => core.time.doubtMs(),
+    stampOlderThan: (ageMs: number) => core.time.stampOlderThan(ageMs),
     inspect: (log: PartitionLog, segment: Segment) => upkeep.inspector.inspect(log, segment),
   }
   const calls = new TierCalls(relayToTierThread, clock, wakeAgain)

@@ -25,6 +25,7 @@ export interface TierCompactionsOptions {
   trustedMs: () => number
   /** See `NodeTime`. */
   doubtMs: () => number
+  stampOlderThan: (ageMs: number) => number
   /** Returns whether all replicas of the partition are in its ISR. */
   areAllInSync: (log: PartitionLog) => boolean
 }
@@ -79,14 +80,16 @@ export class TierCompactions {
   }
 
   #plan(): Compaction | null {
-    const { cleanerSettings, trustedMs, doubtMs, areAllInSync } = this.#options
+    const { cleanerSettings, trustedMs, doubtMs, stampOlderThan, areAllInSync } = this.#options
     const { manifest } = this.#view
     assert(manifest !== null, 'a leader adopts a manifest before it plans a compaction')
 
     // Another pass would download the same runs, and end at the same batch.
     if (this.advice !== null) return null
 
-    const compaction = dueCompaction(this.#log, manifest, trustedMs(), areAllInSync(this.#log), doubtMs())
+    const log = this.#log
+    const youngAfterMs = stampOlderThan(log.config.minCompactionLagMs)
+    const compaction = dueCompaction(log, manifest, trustedMs(), areAllInSync(log), doubtMs(), youngAfterMs)
     return compaction !== null && cleanerSettings().isEnabled ? compaction : null
   }
 

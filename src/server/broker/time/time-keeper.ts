@@ -6,6 +6,7 @@ import type { Disk } from '../../../base/lib/env.ts'
 import type { NodeTime } from '../../../base/lib/node-time.ts'
 import { clearInterval, setInterval } from '../../../base/lib/timers.ts'
 import type { Log } from '../../../base/observe/log.ts'
+import { readSteps, storeSteps } from './stored-steps.ts'
 import { TrustedTime } from './trusted-time.ts'
 import { type Trust, WallClockGuard } from './wall-clock-guard.ts'
 
@@ -23,6 +24,8 @@ export class TimeKeeper {
   readonly #log: Log
   readonly #jumpMsMax: number
   readonly #file: TrustedTime
+  readonly #writeSteps: () => Promise<void>
+  readonly #beganInDoubt: boolean
   readonly #timer: NodeJS.Timeout
   #guard: WallClockGuard
   /** Without a controller that compares clocks, the guard judges the node's own. */
@@ -30,17 +33,29 @@ export class TimeKeeper {
   #hasHeardController = false
   #hasWarnedOfWait = false
   #wasWrong = false
+  #hasWatched = false
   #isClosed = false
+  #storingSteps: Promise<void> = Promise.resolve()
   #storing: Promise<void> = Promise.resolve()
 
   static async open(disk: Disk, directory: string, time: NodeTime, settings: Settings, log: Log): Promise<TimeKeeper> {
-    return new TimeKeeper(await TrustedTime.open(disk, directory), time, settings, log)
+    for (const step of await readSteps(disk, directory)) time.steps.add(step)
+    const writeSteps = () => storeSteps(disk, directory, time.steps.list())
+    return new TimeKeeper(await TrustedTime.open(disk, directory), writeSteps, time, settings, log)
   }
 
-  private constructor(file: TrustedTime, time: NodeTime, settings: Settings, log: Log) {
+  private constructor(
+    file: TrustedTime,
+    writeSteps: () => Promise<void>,
+    time: NodeTime,
+    settings: Settings,
+    log: Log,
+  ) {
     this.#time = time
     this.#log = log
     this.#file = file
+    this.#writeSteps = writeSteps
+    this.#beganInDoubt = (file.last?.steadyMs ?? null) !== null
     this.#jumpMsMax = settings['millrace.retention.clock.jump.max.ms']
     const nowMs = time.ownClock.nowMs()
     this.#guard = new WallClockGuard(this.#jumpMsMax, file.last, nowMs)
@@ -95,11 +110,12 @@ export class TimeKeeper {
   }
 
   /** Resolves when no write is in flight. The next start knows of a jump that has just happened. */
-  close(): Promise<void> {
+  async close(): Promise<void> {
     clearInterval(this.#timer)
-    if (this.#time.isCorrected) this.look()
+    const time = this.#time
+    if (time.isCorrected || !time.knowsStepsTo(time.stampMs())) this.look()
     this.#isClosed = true
-    return this.#storing
+    await Promise.all([this.#storing, this.#storingSteps])
   }
 
   /**
@@ -110,6 +126,28 @@ export class TimeKeeper {
     this.#storing = this.#file
       .store({ trustedMs, steadyMs: this.#wasWrong ? (steadyMs ?? 0) : steadyMs })
       .catch((error: Error) => this.#log.error({ err: error }, 'the next start may not notice a wrong clock'))
+  }
+
+  #watchStamps(): void {
+    const hasStepped = this.#hasWatched ? this.#time.watchStamps() : this.#watchFirstStamp()
+    if (!hasStepped || this.#isClosed) return
+    this.#storingSteps = this.#storingSteps
+      .then(this.#writeSteps)
+      .catch((error: Error) => this.#log.error({ err: error }, 'the next start may take a step of the clock for time'))
+  }
+
+  /** A doubted jump ahead is no downtime. If the last run has doubted it too, that has noted the step. */
+  #watchFirstStamp(): boolean {
+    const time = this.#time
+    this.#hasWatched = true
+    time.watchStamps()
+    const byMs = Math.round(this.#guard.jumpMs)
+    if (byMs <= 0 || (this.#beganInDoubt && time.steps.list().length > 0)) return false
+
+    // The trusted time may be behind the last run's stamps, but by no more than a jump that it tolerates.
+    const nextMs = Math.floor(time.stampMs())
+    time.steps.add({ lastMs: nextMs - byMs + Math.min(byMs, this.#jumpMsMax), nextMs, byMs })
+    return true
   }
 
   #read(): void {
@@ -123,7 +161,7 @@ export class TimeKeeper {
     const wasDoubted = guard.jumpMs !== 0
     guard.read(nowMs, agreedMs)
     time.setTrusted(guard.distanceMs, this.#jumpMsMax, guard.lagMs)
-    time.watchStamps(LOOK_MS_MAX)
+    this.#watchStamps()
 
     const offsetMs = wallMs - agreedMs
     if (offsetMs !== 0 && !this.#wasWrong)

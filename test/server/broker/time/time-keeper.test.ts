@@ -1,5 +1,6 @@
 // A node of a cluster starts, and hears the controller's time or does not.
 import { expect, onTestFinished, test } from 'vitest'
+import { shiftOf } from '../../../../src/base/lib/clock-steps.ts'
 import { createTimeMemory, NodeTime } from '../../../../src/base/lib/node-time.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../src/base/lib/units.ts'
 import { TimeKeeper } from '../../../../src/server/broker/time/time-keeper.ts'
@@ -75,21 +76,33 @@ test("without a majority, the wait for the cluster's time ends ten seconds after
   expect(time.awaitsCheck).toBe(false)
 })
 
-test('the stamps are steady from their last jump on, also before the keeper has seen it', async () => {
-  const { time, keeper, pass, jump } = await start(new FakeDisk(), T)
-  keeper.onClusterTime(null, null)
-  pass(2000)
-  jump(2 * HOUR_MS)
-  keeper.look()
-  pass(MINUTE_MS)
-  keeper.look()
-  expect(time.steadyFromMs()).toBe(T + 2 * HOUR_MS)
+test.each([15 * MINUTE_MS, -15 * MINUTE_MS, 30 * DAY_MS])(
+  'a stamp keeps its age across a step of %d ms, and a restart',
+  async (byMs) => {
+    const disk = new FakeDisk()
+    const { time, keeper, pass, jump } = await start(disk, T)
+    keeper.onClusterTime(null, null)
+    pass(2000)
+    jump(byMs)
+    const after = time.stampMs()
+    expect([time.knowsStepsTo(after), time.stampOlderThan(0)]).toEqual([false, Number.NEGATIVE_INFINITY])
+    keeper.look()
+    pass(MINUTE_MS)
+    expect(time.stampOlderThan(10 * MINUTE_MS)).toBeLessThan(T)
+    await keeper.close()
 
-  pass(1000)
-  jump(5000)
-  expect(time.steadyFromMs()).toBe(time.stampMs())
-  keeper.look()
-  expect(time.steadyFromMs()).toBe(time.stampMs() - 2000)
+    const next = await start(disk, time.stampMs() + 1000)
+    next.keeper.onClusterTime(null, null)
+    const nowMs = next.time.stampMs()
+    const ageOf = (stampMs: number) => nowMs - stampMs - shiftOf(stampMs, next.time.steps.list(), nowMs)
+    expect([ageOf(T), ageOf(after)]).toEqual([MINUTE_MS + 3000, MINUTE_MS + 1000])
+  },
+)
+
+test('a jump that a node doubts at its start is a step, and no downtime', async () => {
+  const { time, keeper } = await start(await diskOfRunThatEndedAt(T), T + 800 * DAY_MS)
+  keeper.onClusterTime(null, null)
+  expect(shiftOf(T, time.steps.list(), time.stampMs())).toBe(800 * DAY_MS)
 })
 
 test('a node warns once if the others have not agreed on the time after that wait', async () => {

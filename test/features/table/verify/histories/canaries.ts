@@ -114,7 +114,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     breaksLeases: true,
   },
   'late-renewal-allowed': {
-    text: 'Math.max(leaderMs, byStampMs) < beforeMs',
+    text: 'Math.max(leaderMs, stampMs) < beforeMs',
     bug: 'true',
     exposedBy: ['late-renewal'],
     breaksLeases: true,
