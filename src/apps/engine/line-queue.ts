@@ -7,13 +7,14 @@
 // more, so nothing else would reach anybody.
 import { realClock } from '../../base/lib/real-env.ts'
 import { within } from '../../base/lib/within.ts'
-import { EngineError, RecordTooLargeError, unstoredInWords, withUnstored } from '../../client/log/errors.ts'
+import { EngineError, unstoredInWords, withUnstored } from '../../client/log/errors.ts'
 import { writeNotice } from '../../client/producer/exit-notice.ts'
 import type { Log } from '../node-api/log.ts'
 import type { Topic } from '../node-api/topic.ts'
 
-/** This much of a line is kept if it is too long for a record. */
-const SHOWN_CHARACTERS = 1000
+/** A part's other fields take less than this, and JSON takes at most six bytes for a character. */
+const PART_OVERHEAD_BYTES = 200
+const ESCAPED_BYTES_MAX = 6
 /** While lines come, the queue looks this often whether any have been refused. */
 const CHECK_MS = 10_000
 /**
@@ -30,6 +31,7 @@ export class LineQueue {
   /** The first failure that the program has only had a notice of. Its next flush gets it. */
   #failure: Error | null = null
   #checkMs = 0
+  #longLineCount = 0
   /** The lines of the present chunk that wait for room. */
   #waitingCount = 0
   /** The lines that were dropped since one was last taken. While there are any, no line waits for room. */
@@ -45,7 +47,10 @@ export class LineQueue {
   }
 
   /** Resolves when each line is taken or dropped. */
-  async add(lines: readonly string[]): Promise<void> {
+  async add(given: readonly string[]): Promise<void> {
+    const lines = given.every(this.#fits)
+      ? given
+      : given.flatMap((line) => (this.#fits(line) ? line : this.#partsOf(line)))
     this.#waitingCount = lines.length
     for (const line of lines) {
       while (line !== '' && !this.#take(line)) {
@@ -112,17 +117,21 @@ export class LineQueue {
   /** Returns false if there is no room. */
   #take(value: string): boolean {
     if (this.#droppedCount > 0 && !this.#closeGap()) return false
-    try {
-      if (value.length * 3 <= this.#lineBytesMax || Buffer.byteLength(value) <= this.#lineBytesMax)
-        return this.#topic.append(this.#partition, { value })
-    } catch (error) {
-      // An error of the stream would end the program that logs.
-      if (!(error instanceof RecordTooLargeError)) throw error
-    }
-    const msg = `a line of ${value.length} characters is longer than the topic takes`
-    return this.#topic.append(this.#partition, {
-      value: JSON.stringify({ msg, begins: value.slice(0, SHOWN_CHARACTERS) }),
-    })
+    return this.#topic.append(this.#partition, { value })
+  }
+
+  readonly #fits = (line: string): boolean =>
+    line.length * 3 <= this.#lineBytesMax || Buffer.byteLength(line) <= this.#lineBytesMax
+
+  /** Each part is JSON, as readers of pino's lines expect. Other processes' lines may come between them. */
+  #partsOf(line: string): string[] {
+    const length = Math.max(1, Math.floor((this.#lineBytesMax - PART_OVERHEAD_BYTES) / ESCAPED_BYTES_MAX))
+    const parts = Math.ceil(line.length / length)
+    const longLine = `${process.pid}-${++this.#longLineCount}`
+    const msg = 'a part of a line that is longer than the topic takes'
+    return Array.from({ length: parts }, (_, i) =>
+      JSON.stringify({ msg, longLine, part: i + 1, parts, text: line.slice(i * length, (i + 1) * length) }),
+    )
   }
 
   async #check(): Promise<void> {

@@ -36,6 +36,8 @@ import type { Durability } from './topic-log.ts'
 const BATCH_OVERHEAD_BYTES = 80
 /** A client keeps unacknowledged appends in a quarter of its memory, so 32 MiB of lines can wait for the disk. */
 const MEMORY_BYTES = 128 << 20
+/** Whatever the topic takes, a record must fit into the client's memory and into the engine's. */
+const RECORD_BYTES_MAX = 16 << 20
 /** Pino waits ten seconds for a transport to end, and then gives it up without a word. */
 const END_MS = 8000
 /** This leaves a host time to close its engine within those ten seconds. */
@@ -79,7 +81,7 @@ const OPTIONS: Record<keyof PinoTransportOptions, readonly OptionKind[] | null> 
  * logger.info('a record of the topic')
  * ```
  *
- * A line that is too long for a record is replaced by a short notice. The stream ends when all its lines are as durable
+ * A line that is too long for a record is stored in parts. The stream ends when all its lines are as durable
  * as the topic promises, and the engine is closed.
  */
 export default async function pinoTransport(options: PinoTransportOptions): Promise<Writable> {
@@ -202,7 +204,7 @@ class LineStream extends Writable {
     const opened = await this.#log.topic(topic)
     if (opened.partitions <= this.#partition)
       throw new InvalidTopicError(`${topic} has ${opened.partitions} partitions, and no partition ${this.#partition}`)
-    const lineBytesMax = Number(configs.get('max.message.bytes')) - BATCH_OVERHEAD_BYTES
+    const lineBytesMax = Math.min(Number(configs.get('max.message.bytes')), RECORD_BYTES_MAX) - BATCH_OVERHEAD_BYTES
     return new LineQueue(this.#log, opened, this.#partition, lineBytesMax)
   }
 

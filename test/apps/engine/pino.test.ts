@@ -21,11 +21,9 @@ test('each line that is logged is a record, also those of the last moment', asyn
     for await (const batch of log.read(1)) for (const { value } of batch) records.push(JSON.parse(`${value}`))
     await engine.close()
     expect([log.partitions, log.durability]).toEqual([2, 'os'])
-    const tooLong = records.pop()
-    expect([tooLong.msg, tooLong.begins.length]).toEqual([
-      expect.stringMatching(/^a line of 2000\d{3} characters is longer than the topic takes$/),
-      1000,
-    ])
+    const parts = records.splice(1000)
+    expect(parts.map(({ part, parts }) => [part, parts])).toEqual(parts.map((_, i) => [i + 1, parts.length]))
+    expect(JSON.stringify(JSON.parse(parts.map(({ text }) => text).join(''))).length).toBeGreaterThan(2_000_000)
     expect(records.map(({ msg, count }) => [msg, count])).toEqual(
       Array.from({ length: 1000 }, (_, count) => ['größer\nals eins', count]),
     )
