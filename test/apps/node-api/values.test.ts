@@ -53,3 +53,12 @@ test('an update of a row writes its long integers back as they were', async () =
   await table.update('a', (row) => ({ ...row!, count: 2 }))
   expect((await valuesIn(await engine.topic('exact'))).at(-1)).toBe('{"id":9007199254740993,"count":2}')
 })
+
+test('a transaction stores what a buffer had at each send', async () => {
+  const topic = await engine.topic('reused')
+  const record = { value: Buffer.alloc(1) }
+  await engine.transaction('t', (tx) => {
+    for (const letter of 'abc') tx.send(topic, Object.assign(record, { value: record.value.fill(letter) }))
+  })
+  await expect.poll(() => valuesIn(topic)).toEqual(['a', 'b', 'c'])
+})
