@@ -62,12 +62,12 @@ export class Copier {
     const overtaken = new Set<number>()
     for (const [i, record] of batch.records.entries()) {
       const first = results[i]!
-      if (first instanceof Error && !isRefusal(first)) throw first
-      if (first instanceof Error || overtaken.has(first.partition)) {
+      if (!isSent(first) && !isRefusal(first)) throw first
+      if (!isSent(first) || overtaken.has(first.partition)) {
         const result = await this.#sendAlone(record, batch, signal)
         if (result === null) return
-        if (result instanceof Error) await this.#setAside(record, result)
-        else overtaken.add(result.partition)
+        if (isSent(result)) overtaken.add(result.partition)
+        else await this.#setAside(record, result)
       }
       batch.finish(record)
     }
@@ -92,7 +92,7 @@ export class Copier {
   async #sendAlone(record: ConsumedRecord, batch: ConsumedBatch, signal: AbortSignal): Promise<Result | null> {
     for (let attemptCount = 0; ; attemptCount++) {
       const result = await this.#send(record)
-      if (!(result instanceof Error) || isRecordsFault(result)) return result
+      if (isSent(result) || isRecordsFault(result)) return result
       if (!isRefusal(result)) throw result
       if (attemptCount === 0) this.#options.notify(`offset ${record.offset} waits, and is retried: ${result.message}`)
       // The engine's object for a deleted topic stays dead, also when another takes the name.
@@ -130,6 +130,10 @@ export class Copier {
 }
 
 const failed = (error: Error) => error
+
+function isSent(result: Result): result is SentRecord {
+  return !('message' in result)
+}
 
 function isRefusal(error: Error): boolean {
   return [AppendRefusedError, RecordTooLargeError, TopicNotFoundError].some((kind) => error instanceof kind)

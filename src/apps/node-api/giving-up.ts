@@ -71,8 +71,8 @@ async function sendLetter(context: ConsumerContext, name: string, record: Delive
 }
 
 /**
- * @internal The headers are those of a share group's dead letters (KIP-1191), so the same tools read both. There, `failure` has
- * the error.
+ * @internal The headers are those of a share group's dead letters (KIP-1191), so the same tools read both. There,
+ * `failure` has the error.
  */
 export function factsOf(
   { topic, partition, offset }: Pick<Delivered, 'topic' | 'partition' | 'offset'>,

@@ -1,5 +1,6 @@
-// Keeps the last steps of the node's stamps across restarts, in `millrace-clock-steps`. Each line has a step's `lastMs`,
-// `nextMs` and `byMs`. A node whose clock has never stepped has no such file, and a malformed line counts as absent.
+// Keeps the last steps of the node's stamps across restarts, in `millrace-clock-steps`. Each line has a step's
+// `lastMs`, `nextMs` and `byMs`. A node whose clock has never stepped has no such file, and a malformed line counts as
+// absent.
 //
 // Owner: the control thread.
 import { type ClockStep, STEPS_MAX } from '../../../base/lib/clock-steps.ts'
