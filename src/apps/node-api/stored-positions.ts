@@ -12,7 +12,7 @@ import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 export interface StoredPosition {
   /** The offset to resume at. */
   readonly next: number
-  /** The text that came with it. It is null if the offset is not that of a batch, and is then taken on trust. */
+  /** The text that came with it. Without it, the offset is checked only if the group has committed the same. */
   readonly epoch: string | null
 }
 
@@ -31,11 +31,12 @@ export function epochText({ leaders, topicId }: Place, leaderEpoch: number): str
 
 /** @internal Throws if `stored` is no position, or is one in an earlier topic of the same name. */
 export function positionOf({ name, leaders, topicId }: Place, stored: unknown): OffsetAndEpoch {
-  const { next, epoch } = (stored ?? {}) as Partial<StoredPosition>
+  const isPair = typeof stored === 'object' && stored !== null
+  const { next, epoch } = (isPair ? stored : { next: stored, epoch: null }) as Partial<StoredPosition>
   const parts = EPOCH.exec(`${epoch}`)
   // Database drivers return a 64-bit integer as a string or a bigint.
   if (!/^\d{1,15}$/.test(`${next}`) || (parts === null && epoch !== null)) {
-    const found = typeof stored === 'object' && stored !== null ? `{ next: ${next}, epoch: ${epoch} }` : stored
+    const found = isPair ? `{ next: ${next}, epoch: ${epoch} }` : stored
     const remedy = "return the last stored batch's { next, epoch }, with the epoch null where there is none"
     throw new TypeError(`offsets.load has returned ${found} for ${name}: ${remedy}`)
   }

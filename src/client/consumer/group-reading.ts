@@ -462,7 +462,9 @@ export class GroupReading<Decoded extends DecodedRecord> {
     this.#loading.add(partition)
     while (!partition.isStopping) {
       try {
-        const { offset, epoch } = await load(partition)
+        const stored = await load(partition)
+        const { offset } = stored
+        const epoch = stored.epoch < 0 && offset > 0 ? await this.#committedEpochAt(partition, offset) : stored.epoch
         partition.stored = offset
         this.#reading.begin(partition, { committed: offset, epoch, storedFor: partition.name })
         return
@@ -471,6 +473,18 @@ export class GroupReading<Decoded extends DecodedRecord> {
         await pause(FIXED_BACKOFF_MS, partition.signal)
       }
     }
+  }
+
+  /** The group's commits follow the stored offsets, so they mostly have the epoch that a program has not stored. */
+  async #committedEpochAt(partition: AssignedPartition<Decoded>, offset: number): Promise<number> {
+    const ask = () => this.coordinator.request((client) => stableOffsetsOf(client, this.groupId, [partition]))
+    const failures = new Failures(
+      `group ${this.groupId}`,
+      this.#reading.options.router.notify,
+      Number.POSITIVE_INFINITY,
+    )
+    const committed = (await failures.retry(partition.signal, ask).catch(ignoreTransient))?.get(partition.name)
+    return committed?.offset === offset ? committed.epoch : -1
   }
 
   async #beginAtCommittedOffsets(): Promise<void> {

@@ -6,6 +6,7 @@ import { FIELD, flipBit, storedBatchAt } from '../../kit/damage.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { killNodes, NodeProcess } from '../../kit/node-process.ts'
 import { freePort } from '../../kit/ports.ts'
+import { run } from '../../kit/run.ts'
 import { until } from '../../kit/until.ts'
 import { connect, Engine, gate, upTo, valuesIn } from '../node-api/package.ts'
 
@@ -69,6 +70,23 @@ test("a kill ends the program's members and transactions, and spares those of th
   await outsider.close()
   await engine.close()
   expect(notices).toEqual([])
+})
+
+test.each([
+  ['becomes a dead letter', {}, ['fatal']],
+  ['is dropped without dead letters', { deadLetterTopic: null }, []],
+])('a job that kills the process uses its attempts, and %s', async (name, work, letters) => {
+  const options = { dir: `${directory}/${name}`, settings, shards: 0 }
+  const program = fileURLToPath(new URL('./killing-job.mjs', import.meta.url))
+  const runs: string[] = []
+  for (const _ of upTo(3)) {
+    const given = [options, { maxAttempts: 2, ...work }].map((each) => JSON.stringify(each))
+    runs.push((await run([process.execPath, program, ...given])).stdout)
+  }
+  expect(runs).toEqual(['fatal 1\n', 'fatal 2\n', 'next 1\n'])
+  await using engine = await Engine.open(options)
+  await using _ = engine.work({ group: 'workers', topics: ['jobs'], ...work }, () => {})
+  await expect.poll(async () => valuesIn(await engine.topic('dlq.workers'))).toEqual(letters)
 })
 
 test('a damaged list of transactional ids is named once, and keeps no transaction from running', async () => {

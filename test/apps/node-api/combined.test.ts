@@ -70,13 +70,17 @@ test('after an unclean election every stored position resumes where the logs dif
   const topic = await log.topic('truncated', { partitions: 1, replicas: 2, config })
   const topics = ['truncated']
   let stored: StoredPosition = { next: 0, epoch: null }
+  let bare = 0
   const readTo = async (group: string, last: number) => {
     const seen: number[] = []
-    const offsets = group === 'sink' ? { load: () => stored } : undefined
-    const consumer = log.consumeBatches({ group, topics, offsets }, ({ records, next, epoch }) => {
-      if (offsets) stored = { next, epoch }
-      seen.push(...records.map(({ offset }) => offset))
-    })
+    const offsets = { sink: { load: () => stored }, 'bare-sink': { load: () => bare } }[group]
+    const consumer = group.endsWith('workers')
+      ? log.work({ group, topics }, ({ offset }) => seen.push(offset))
+      : log.consumeBatches({ group, topics, offsets }, ({ records, next, epoch }) => {
+          if (group === 'sink') stored = { next, epoch }
+          if (group === 'bare-sink') bare = next
+          seen.push(...records.map(({ offset }) => offset))
+        })
     await until(() => seen.includes(last))
     return consumer.close().then(() => seen)
   }
@@ -85,16 +89,33 @@ test('after an unclean election every stored position resumes where the logs dif
   const leader = await cluster.moveLeader('truncated')
   await cluster.stop(follower)
   await fill(topic, 2)
+  const readers = ['reader', 'sink', 'bare-sink', 'workers', 'reset-workers']
   const late = log.consume({ group: 'late', topics, from: 'end' }, () => {})
-  await Promise.all([readTo('reader', 3), readTo('sink', 3), late.ready().then(() => late.close())])
-  await log.admin.resetOffsets('reset', { topic: 'truncated' }, 'end')
+  await Promise.all([...readers.map((group) => readTo(group, 3)), late.ready().then(() => late.close())])
+  for (const group of ['reset', 'reset-workers']) await log.admin.resetOffsets(group, { topic: 'truncated' }, 'end')
   await cluster.kill(leader)
   await cluster.restart(follower)
   await fill(topic, 3)
   await cluster.restart(leader)
-  const groups = ['reader', 'sink', 'late', 'reset']
+  const groups = [...readers, 'late', 'reset']
   expect(await Promise.all(groups.map((group) => readTo(group, 4)))).toEqual(groups.map(() => [2, 3, 4]))
   expect(notices.join()).toContain('truncated to offset 2')
+})
+
+test('a job whose release meets a change of leader keeps its wait', async () => {
+  const { log } = await open()
+  const topic = await log.topic('put-off', { partitions: 1, replicas: 3 })
+  await topic.send({ value: 'later' })
+  const seen: string[] = []
+  const config = { 'share.record.lock.duration.ms': 60_000 }
+  log.work({ group: 'put-off', topics: ['put-off'], config }, async ({ value, release }) => {
+    if (seen.push(`${value}`) > 1) return
+    await cluster.moveLeader('put-off')
+    await topic.send({ value: 'next' })
+    release({ delayMs: 600_000 })
+  })
+  await until(() => seen.length > 1)
+  expect(seen).toEqual(['later', 'next'])
 })
 
 test('two thousand partitions are written and consumed in order, with the least memory', async () => {

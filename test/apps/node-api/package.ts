@@ -36,8 +36,7 @@ export function gate() {
 
 export async function valuesIn(topic: Topic, partition = 0): Promise<string[]> {
   const values: string[] = []
-  for await (const batch of topic.read(partition, { isolation: 'read_committed' }))
-    for (const { value } of batch) values.push(`${value}`)
+  for await (const batch of topic.read(partition)) for (const { value } of batch) values.push(`${value}`)
   return values
 }
 

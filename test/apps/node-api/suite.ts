@@ -176,8 +176,8 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       expect(froms).toEqual([0, 5])
       const beyond = log.consumeBatches({ ...member, offsets: { load: () => ({ next: 99, epoch: null }) } }, () => {})
       await expect(beyond.closed).rejects.toThrow('before its stored offset 99')
-      const bare = log.consumeBatches({ ...member, offsets: { load: () => 0 as never } }, () => {})
-      await expect(bare.closed).rejects.toThrow('{ next, epoch }')
+      const none = log.consumeBatches({ ...member, offsets: { load: () => undefined as never } }, () => {})
+      await expect(none.closed).rejects.toThrow('{ next, epoch }')
     })
 
     test('a handler that outlasts the session keeps its partition', async () => {
