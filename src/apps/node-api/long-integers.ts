@@ -5,6 +5,7 @@
 
 /** Every integer with fewer digits is safe. */
 const LONG_DIGITS = 16
+const HALF = LONG_DIGITS / 2
 const ZERO = 0x30
 const MINUS = 0x2d
 /** One of these precedes a number, unless that is the whole text. The last ends a byte order mark. */
@@ -12,8 +13,10 @@ const BEFORE_NUMBER = new Set([...Buffer.from(':,[ \t\r\n'), 0xbf])
 
 /** It may be true for digits within a string, and is never false for an unsafe integer. */
 export function mayHaveLongInteger(json: Uint8Array): boolean {
+  const last = json.length - 1
   for (let at = LONG_DIGITS - 1; at < json.length; at += LONG_DIGITS) {
-    if (!isDigit(json[at]!)) continue
+    // So long a run of digits also has the byte at half its length, on one side.
+    if (!isDigit(json[at]!) || !(isDigit(json[at - HALF]!) || isDigit(json[Math.min(at + HALF, last)]!))) continue
     let start = at
     while (start > 0 && isDigit(json[start - 1]!)) start--
     const before = start > 0 && json[start - 1] === MINUS ? start - 2 : start - 1
