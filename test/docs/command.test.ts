@@ -151,6 +151,7 @@ test('the page, or that of a feature, has an example of every command', () => {
     'growth',
     'disks',
     'tables',
+    'install',
   ]
     .flatMap((page) => parseBlocks(`docs/${page}.md`))
     .flatMap((block) => block.lines)

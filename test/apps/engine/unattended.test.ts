@@ -96,8 +96,7 @@ test('a damaged list of transactional ids is named once, and keeps no transactio
   writeFileSync(`${options.dir}/.engine-transactional-ids`, '["tor')
   for (const _ of upTo(2)) {
     const engine = await Engine.open(options)
-    const events = await engine.topic('events')
-    await engine.transaction('t', (tx) => tx.send(events, { value: 'a' }))
+    await engine.transaction('t', (tx) => tx.send('events', { value: 'a' }))
     await engine.close()
   }
   expect(notices).toEqual([expect.stringContaining('.engine-transactional-ids cannot be read')])

@@ -49,11 +49,9 @@ test('reads and sends of a deleted topic fail, and only an explicit call brings 
   const missing = { code: 'ERR_TOPIC_NOT_FOUND', mayBeWritten: false }
   await Promise.all([
     expect(topic.send({ value: 'refused' })).rejects.toMatchObject(missing),
-    ...['gone', 'gone-never'].map((name) =>
-      expect(log.transaction(name, (tx) => tx.send(name, { value: 'refused' }))).rejects.toMatchObject({
-        cause: missing,
-      }),
-    ),
+    expect(log.transaction('gone', (tx) => tx.send('gone', { value: 'refused' }))).rejects.toMatchObject({
+      cause: missing,
+    }),
   ])
   expect(await millrace('topic list')).not.toContain('gone')
 

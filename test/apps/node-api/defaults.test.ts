@@ -134,8 +134,11 @@ describe.concurrent.each([
     const topic = await log.topic('uneven', { partitions: 2 })
     const [begun, done] = [gate(), gate()]
     let shortCount = 0
-    const handle = ({ value }: { value: Buffer | null }) =>
-      `${value}` === 'long' ? (begun.open(), done.opened) : shortCount++
+    const handle = ({ value }: { value: Buffer | null }) => {
+      if (`${value}` !== 'long') return shortCount++
+      begun.open()
+      return done.opened
+    }
     const workers = upTo(2).map(() => log.work({ group: 'uneven', topics: ['uneven'] }, handle))
     await Promise.all(workers.map((each) => each.ready()))
     await topic.send({ value: 'long' }, { partition: 0 })

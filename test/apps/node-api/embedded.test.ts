@@ -38,7 +38,6 @@ test.runIf(hasProgram('kcat'))(
 
 test('ACLs bind the clients of its listeners, and not its owner', async () => {
   const engine = await Engine.open({ memory: true, listeners, settings: AUTHORIZER_SETTINGS })
-  await engine.topic('private')
   await engine.transaction('own', (tx) => tx.send('private', { value: 'a' }))
   const stranger = await connect({ bootstrap: engine.bootstrap! })
   await expect(stranger.topic('private')).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED')

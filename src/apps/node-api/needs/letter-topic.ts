@@ -50,10 +50,15 @@ export async function prepareLetterTopic(
   if (await creating.catch(refuse)) return
 
   const found = await opening.access.read({ topic })
+  // Without any right on the topic, the brokers do not even tell whether it exists.
+  if (found === undefined) {
+    const cause = 'it needs the rights DescribeConfigs and Write on it, and the right Create on it if it is missing'
+    throw refusalOf({ topic }, cause, risksOf(needs), opening.audience)
+  }
   // The topic's owner gives that consent, so that nobody turns another's topic into one for dead letters.
-  if (isOfShareGroup && found !== undefined && found.values.get(DEAD_LETTERS_ENABLE) !== 'true')
+  if (isOfShareGroup && found.values.get(DEAD_LETTERS_ENABLE) !== 'true')
     throw refusalOf({ topic }, `it needs the config ${DEAD_LETTERS_ENABLE}=true`, risksOf(needs), opening.audience)
-  if (found === undefined || !hasFormerDefaults(found)) return void (await meetNeeds(opening, { topic }, needs, found))
+  if (!hasFormerDefaults(found)) return void (await meetNeeds(opening, { topic }, needs, found))
 
   // The second config marks the topic as migrated, so a week that somebody sets afterwards stays.
   const values = new Map(found.values).set('retention.bytes', '0')
