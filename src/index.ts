@@ -10,7 +10,8 @@
 
 import './base/lib/require-node.ts'
 
-export { Engine, type EngineEvents, type LostRecords } from './apps/engine/engine.ts'
+export type { LostRecords } from './apps/engine/accept-loss.ts'
+export { Engine, type EngineEvents } from './apps/engine/engine.ts'
 export type { ForwardOptions } from './apps/engine/forward.ts'
 export type { EngineOptions, TopicOptions } from './apps/engine/options.ts'
 export type { Durability, TopicLog } from './apps/engine/topic-log.ts'

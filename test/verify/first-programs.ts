@@ -59,9 +59,11 @@ await verify('first-programs', OPTIONS, async (flags, report) => {
     ]),
   )
   const log = await connect({ bootstrap, onNotice() {} })
-  const [orders, canary] = [await log.topic('orders'), await log.topic('canary')]
+  const orders = await log.topic('orders')
+  const canary = await log.topic('canary')
 
-  const [effects, outage] = [join(directory, 'effects'), join(directory, 'outage')]
+  const effects = join(directory, 'effects')
+  const outage = join(directory, 'outage')
   writeFileSync(effects, '')
   const environment = { ...clock.launch.environment, EFFECTS: effects, OUTAGE: outage }
   const launch = {

@@ -23,7 +23,6 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Client, hasCode, throwIfError } from '../client.ts'
 import { type FinishedRange, metadataOfNotes, notesOfMetadata } from '../commit-metadata.ts'
 import { ConnectionError } from '../connection.ts'
-import { FIXED_BACKOFF_MS } from '../handling/outcome.ts'
 import { fetchOffsets, stableOffsetsOf } from '../offset-requests.ts'
 import { nameOf } from '../partitions.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
@@ -37,10 +36,11 @@ import type { Member, MemberPartition } from './member.ts'
 import { commitAsMember, type OffsetToCommit } from './member-commits.ts'
 import { PartitionOrigins } from './partition-origins.ts'
 import type { DecodedRecord } from './partition-work.ts'
-import type { OffsetAndEpoch, OffsetSpec } from './positions.ts'
+import type { OffsetSpec } from './positions.ts'
 import type { Reading } from './reading.ts'
 import { type Hooks, RebalanceHooks } from './rebalance-hooks.ts'
 import { PendingSeeks } from './seeks.ts'
+import { beginAtStoredOffset, type OffsetLoader } from './stored-offsets.ts'
 
 /**
  * After a crash, the records that were finished within about this time are handled again. The value trades that against
@@ -57,9 +57,6 @@ const OUTDATED_MEMBER_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.GroupIdNotFound,
 ])
 const DELETED_TOPIC_ERRORS: ReadonlySet<number> = new Set([ErrorCode.UnknownTopicId, ErrorCode.UnknownTopicOrPartition])
-
-/** A loader resolves to the offset that the program has stored for a partition. */
-type OffsetLoader<Decoded extends DecodedRecord> = (partition: AssignedPartition<Decoded>) => Promise<OffsetAndEpoch>
 
 export interface GroupReadingOptions<Decoded extends DecodedRecord> {
   readonly groupId: string
@@ -305,7 +302,10 @@ export class GroupReading<Decoded extends DecodedRecord> {
     const { load } = this.#options
     if (load === undefined) return this.#beginAtCommittedOffsets()
     // The loads are not awaited, so that the program's database cannot delay a heartbeat.
-    for (const partition of this.#partitionsAwaitingOffset) this.#beginAtStoredOffset(partition, load)
+    for (const partition of this.#partitionsAwaitingOffset) {
+      this.#loading.add(partition)
+      void beginAtStoredOffset(this.#reading, this, partition, load)
+    }
   }
 
   /** This comes before the join, so the first commits of members that start together do not count as earlier. */
@@ -455,36 +455,6 @@ export class GroupReading<Decoded extends DecodedRecord> {
   #dropSeek(name: string): void {
     const hadSeek = this.#seeks.drop(name)
     if (hadSeek) this.#notify(`${name} is revoked before its seek has taken effect`)
-  }
-
-  /** Retries until the program has returned the offset, or the partition stops. It never rejects. */
-  async #beginAtStoredOffset(partition: AssignedPartition<Decoded>, load: OffsetLoader<Decoded>): Promise<void> {
-    this.#loading.add(partition)
-    while (!partition.isStopping) {
-      try {
-        const stored = await load(partition)
-        const { offset } = stored
-        const epoch = stored.epoch < 0 && offset > 0 ? await this.#committedEpochAt(partition, offset) : stored.epoch
-        partition.stored = offset
-        this.#reading.begin(partition, { committed: offset, epoch, storedFor: partition.name })
-        return
-      } catch (error) {
-        await this.#reading.report(error, partition, null)
-        await pause(FIXED_BACKOFF_MS, partition.signal)
-      }
-    }
-  }
-
-  /** The group's commits follow the stored offsets, so they mostly have the epoch that a program has not stored. */
-  async #committedEpochAt(partition: AssignedPartition<Decoded>, offset: number): Promise<number> {
-    const ask = () => this.coordinator.request((client) => stableOffsetsOf(client, this.groupId, [partition]))
-    const failures = new Failures(
-      `group ${this.groupId}`,
-      this.#reading.options.router.notify,
-      Number.POSITIVE_INFINITY,
-    )
-    const committed = (await failures.retry(partition.signal, ask).catch(ignoreTransient))?.get(partition.name)
-    return committed?.offset === offset ? committed.epoch : -1
   }
 
   async #beginAtCommittedOffsets(): Promise<void> {

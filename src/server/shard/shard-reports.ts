@@ -13,6 +13,7 @@ import type { HeldState } from '../../storage/upkeep/retention-holds.ts'
 import type { LogSize, PartitionName } from '../api/define-api.ts'
 import type { GroupCoordinators } from './coordinators/group-coordinators.ts'
 import type { Brokers } from './inter-broker/broker-requests.ts'
+import { type Found, LeaderOffsets } from './inter-broker/leader-offsets.ts'
 import type { LocalLogs } from './local-logs.ts'
 import {
   type GroupLag,
@@ -25,7 +26,6 @@ import {
 import { type GroupSizes, largestGroups } from './reports/group-sizes.ts'
 import { KeptForecasts } from './reports/kept-forecasts.ts'
 import { LagScrapes, type ScrapedLags } from './reports/lag-scrapes.ts'
-import { type Found, LeaderOffsets } from './reports/leader-offsets.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-offsets.ts'
 import { topicSizes } from './reports/topic-usage.ts'

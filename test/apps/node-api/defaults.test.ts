@@ -50,7 +50,8 @@ describe.concurrent.each([
 
   test('a tail waits for an open transaction, and a read stops before it', async ({ expect }) => {
     const topic = await log.topic('held-back', { partitions: 1 })
-    const [sent, commit] = [gate(), gate()]
+    const sent = gate()
+    const commit = gate()
     const ending = log.transaction('slow', (tx) =>
       tx
         .send(topic, { value: 'open' })
@@ -132,7 +133,8 @@ describe.concurrent.each([
 
   test('an idle worker takes the jobs of a partition that a busy one has', async ({ expect }) => {
     const topic = await log.topic('uneven', { partitions: 2 })
-    const [begun, done] = [gate(), gate()]
+    const begun = gate()
+    const done = gate()
     let shortCount = 0
     const handle = ({ value }: { value: Buffer | null }) => {
       if (`${value}` !== 'long') return shortCount++

@@ -80,7 +80,7 @@ test('partition requests go to the leader, and each partition without one gets a
   ]
   expect(await cluster.offsets(wanted, LATEST)).toEqual([
     { topic: 'orders', partition: 1, errorCode: ErrorCode.LeaderNotAvailable, offset: -1 },
-    { topic: 'orders', partition: 0, errorCode: ErrorCode.None, offset: 2, timestamp: -1 },
+    { topic: 'orders', partition: 0, errorCode: ErrorCode.None, offset: 2, timestamp: -1, leaderEpoch: 0 },
     { topic: 'orders', partition: 2, errorCode: ErrorCode.UnknownTopicOrPartition, offset: -1 },
   ])
 })

@@ -1,15 +1,15 @@
 // Says what each call needs of its topics and of its group, where Kafka's default would lose, skip or repeat a record.
 // meet-needs.ts applies that, or refuses. Pure.
 //
-// | Call                            | Of               | It needs                                      | Kafka's default   |
-// |---------------------------------|------------------|-----------------------------------------------|-------------------|
-// | `work`, `consume --share`       | its group        | `FIRST_JOB`                                   | The log's end     |
-// |                                 |                  | `COMMITTED_JOBS`                              | Aborted jobs too  |
-// |                                 |                  | `deadLetterNeeds`                             | Drops failed jobs |
-// | those, and `forward`            | its group        | `holdNeed`                                    | Deletes by age    |
-// | any with dead letters           | their topic      | `letterTopicNeeds`                            | A week            |
-// | `Engine.open`                   | each topic       | `ENGINE_TOPIC`                                | A week            |
-// | `topic`, `topic create`         | a topic that is  | `askedNeeds`                                  | Ignores them      |
+// | Call                      | Of                | It needs           | Kafka's default     |
+// |---------------------------|-------------------|--------------------|---------------------|
+// | `work`, `consume --share` | its group         | `FIRST_JOB`        | The log's end       |
+// |                           |                   | `COMMITTED_JOBS`   | Aborted jobs too    |
+// |                           |                   | `deadLetterNeeds`  | Drops a failed job  |
+// | those, and `forward`      | its group         | `holdNeed`         | Deletes by age      |
+// | any with dead letters     | their topic       | `letterTopicNeeds` | A week              |
+// | `Engine.open`             | each topic        | `ENGINE_TOPIC`     | A week              |
+// | `topic`, `topic create`   | an existing topic | `askedNeeds`       | Ignores the request |
 //
 // A consumer also needs its offsets to stay. No config says that: see kept-offsets.ts.
 import {

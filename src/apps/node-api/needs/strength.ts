@@ -41,7 +41,8 @@ export function givesAtLeast(name: string, found: string, wanted: string): boole
 
 /** A broker describes a boolean or a number in its own way. */
 export function isSame(one: string, other: string): boolean {
-  const [a, b] = [one.trim(), other.trim()]
+  const a = one.trim()
+  const b = other.trim()
   if (/^(true|false)$/i.test(a)) return a.toLowerCase() === b.toLowerCase()
   return a === b || (a !== '' && b !== '' && Number(a) === Number(b))
 }

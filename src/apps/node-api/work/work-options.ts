@@ -13,7 +13,10 @@ export interface WorkOptions extends MemberOptions {
    * With `key`, a job runs only after the earlier jobs of its key are settled. The default is the group's, or `none`.
    */
   readonly order?: 'none' | 'key' | undefined
-  /** With `read_committed`, no job of an open or aborted transaction runs. That is the default, unless the group has set the other. */
+  /**
+   * With `read_committed`, no job of an open or aborted transaction runs. That is the default, unless the group has set
+   * the other.
+   */
   readonly isolation?: GroupOptions['isolation']
   /** Jobs that are acquired before a handler is free; 0 by default. Short jobs go much faster with some hundreds. */
   readonly prefetch?: number | undefined

@@ -4,7 +4,8 @@
 // A key begins with an int16 that gives its type: 1 an offset commit (0 in old logs), 2 a group. A value begins with
 // an int16, its version. A null value is a tombstone.
 //
-// The tags 10000 are millrace's. Only the record that ends a consumer group has a member's.
+// The tags 10000 are millrace's. Only the record that ends a consumer group has a member's. An offset without
+// `isOfKafkaClient` stays until retention has passed it.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'

@@ -33,6 +33,12 @@ export class CommittedRecords {
     return this.#held.get(key)?.peek()?.record.offset ?? Number.POSITIVE_INFINITY
   }
 
+  /** Tells whether one of the key's held records is committed, so that the last one that came out is out of date. */
+  holdsCommitted(key: string): boolean {
+    const held = this.#held.get(key) ?? []
+    return Iterator.from(held).some(({ transaction }) => transaction === null || transaction.outcome === 'committed')
+  }
+
   /** Returns the records that count from now on, in the order of their offsets. */
   add({ records, producerId, outcome }: FedBatch): readonly KeyedRecord[] {
     if (outcome !== null) return this.#end(producerId, outcome)

@@ -21,8 +21,8 @@ export interface KeyScan {
   readonly timeoutMs: number
   /** The scan throws the signal's reason. */
   readonly signal: AbortSignal
-  /** Hears that the key's newest records are left out, because their transaction is still open. */
-  readonly onHeld?: (partition: number, fromOffset: number) => void
+  /** Hears that the key's newest records are left out, because they are in an open transaction or behind one. */
+  readonly onHeld?: (partition: number, fromOffset: number, isAnyCommitted: boolean) => void
   readonly onEnd?: (partition: number, end: PartitionEnd) => void
 }
 
@@ -82,6 +82,7 @@ export async function* recordsOfKey(scan: KeyScan, partition: number): AsyncGene
   } finally {
     feed.close()
   }
-  const heldFrom = committed.heldFrom(key.toString('latin1'))
-  if (Number.isFinite(heldFrom)) scan.onHeld?.(partition, heldFrom)
+  const heldKey = key.toString('latin1')
+  const heldFrom = committed.heldFrom(heldKey)
+  if (Number.isFinite(heldFrom)) scan.onHeld?.(partition, heldFrom, committed.holdsCommitted(heldKey))
 }

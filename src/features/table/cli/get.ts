@@ -74,8 +74,12 @@ async function get(topic: string, key: Buffer, options: GetOptions, terminal: Te
       timeoutMs: RETRY_TIMEOUT_MS,
       signal: failing.signal,
       onEnd: (partition, end) => ends.set(partition, end),
-      onHeld: (partition, offset) =>
-        router.notify(`${topic}-${partition}: an open transaction has the key: offsets from ${offset} on are left out`),
+      onHeld(partition, offset, isAnyCommitted) {
+        const held = `${topic}-${partition}: an open transaction has the key`
+        if (isAnyCommitted)
+          throw new InputError(`${held} at offset ${offset}, and later records wait for its end. Try again then`)
+        router.notify(`${held}: offsets from ${offset} on are left out`)
+      },
     }
 
     const lasts: Found[] = []

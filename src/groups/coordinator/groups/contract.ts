@@ -133,7 +133,9 @@ export interface GroupMachineOptions {
   /** Logs an event for operators, such as a rebalance or an expired session. */
   readonly log?: (message: string) => void
   readonly onRebalanced?: (groupId: string, rebalance: Rebalance) => void
-  /** Asks a partition's leader for its log start offset. The result comes later, and is -1 if the leader does not tell. */
+  /**
+   * Asks a partition's leader for its log start offset. The result comes later, and is -1 if the leader does not tell.
+   */
   readonly findLogStart: (topic: string, partition: number, onResult: (offset: number) => void) => void
   /** Returns the time that offsets expire by. The default is the wall clock, which may jump. */
   readonly trustedMs?: () => number

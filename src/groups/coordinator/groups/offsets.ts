@@ -17,8 +17,8 @@ export interface CommittedOffset {
   /** The expiry that the client requested (OffsetCommit v2 to v4), or -1 for `offsets.retention.minutes`. */
   readonly expireTimestampMs: number
   /**
-   * Another client than millrace's has committed it, so it expires as in Kafka. Where an earlier release or Apache Kafka
-   * has stored an offset, that is not known, and this is false.
+   * Another client than millrace's has committed it, so it expires as in Kafka. If a stored offset does not say,
+   * this is false.
    */
   readonly isOfKafkaClient: boolean
   /** A topic that is later created under the same name does not inherit the offset. */

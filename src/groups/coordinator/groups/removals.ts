@@ -41,7 +41,10 @@ export class Removals {
   readonly #settings: GroupSettings
   readonly #trustedMs: () => number
   readonly #findLogStart: GroupMachineOptions['findLogStart']
-  /** By topic id and partition, the log start offsets that the last check has asked for, and those that this one asks for. */
+  /**
+   * By topic id and partition, the log start offsets that the last check has asked for, and those that this one asks
+   * for.
+   */
   #knownStarts = new Map<string, number>()
   #askedStarts = new Map<string, number>()
   readonly #timer = new Timer(() => this.#onCheck())

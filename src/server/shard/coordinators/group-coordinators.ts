@@ -19,7 +19,7 @@ import type { NewGroupPolicy } from '../../../groups/coordinator/groups/policy.t
 import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { shortened } from '../../api/errors.ts'
-import { LeaderOffsets, type LeaderOffsetsOptions } from '../reports/leader-offsets.ts'
+import { LeaderOffsets, type LeaderOffsetsOptions } from '../inter-broker/leader-offsets.ts'
 import { batchBytesMaxOf, type CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
 import { GroupCoordinator, type GroupServices } from './group-coordinator.ts'

@@ -3,7 +3,7 @@
 // Owner: the shard.
 import { LATEST } from '../../../base/model/offset-marks.ts'
 import type { PartitionName } from '../../api/define-api.ts'
-import { LeaderOffsets, type LeaderOffsetsOptions, REPORT_MS_MAX } from './leader-offsets.ts'
+import { LeaderOffsets, type LeaderOffsetsOptions, REPORT_MS_MAX } from '../inter-broker/leader-offsets.ts'
 import type { EndOffset } from './worst-lags.ts'
 
 /** Many groups read the same partitions, so this many end offsets are kept. That takes a few megabytes. */

@@ -4,8 +4,8 @@
 // Owner: the shard. Invariant: one measurement runs at a time, and only a scrape begins one.
 import type { Clock } from '../../../base/lib/env.ts'
 import { within } from '../../../base/lib/within.ts'
+import { REPORT_MS_MAX } from '../inter-broker/leader-offsets.ts'
 import type { GroupLags } from './group-lags.ts'
-import { REPORT_MS_MAX } from './leader-offsets.ts'
 
 /** This lets a measurement end that has waited out a silent leader, within the two seconds that a scrape allows. */
 const WAIT_MS_MAX = REPORT_MS_MAX + 200

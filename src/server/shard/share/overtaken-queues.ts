@@ -6,7 +6,7 @@ import type { Settings } from '../../../base/config/settings.ts'
 import { EARLIEST } from '../../../base/model/offset-marks.ts'
 import type { StartedPartition } from '../../../groups/coordinator/share/contract.ts'
 import type { ShareCoordinators } from '../coordinators/share-coordinators.ts'
-import { LeaderOffsets, type LeaderOffsetsOptions } from '../reports/leader-offsets.ts'
+import { LeaderOffsets, type LeaderOffsetsOptions } from '../inter-broker/leader-offsets.ts'
 import type { Notices } from '../share/notices.ts'
 
 const INTERVAL_MS_MIN = 1000

@@ -1,8 +1,8 @@
 // Looks up a place, such as a time, in all partitions of a topic.
-import { type Client, throwIfError } from '../../client/client.ts'
-import { boundsOf, type OffsetSpec } from '../../client/consumer/positions.ts'
-import type { TopicPartition } from '../../client/partitions.ts'
-import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
+import { type Client, throwIfError } from '../client.ts'
+import type { TopicPartition } from '../partitions.ts'
+import type { TopicLeaders } from '../routing/topic-leaders.ts'
+import { boundsOf, type OffsetSpec } from './positions.ts'
 
 export type PlaceOffset = TopicPartition & { readonly newOffset: number }
 

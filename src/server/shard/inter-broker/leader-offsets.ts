@@ -13,7 +13,7 @@ import {
 } from '../../../base/wire/generated/02-list-offsets.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
-import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
+import type { BrokerRequests } from './broker-requests.ts'
 
 /** A scrape waits two seconds for a shard, and must get the other results even if one leader does not respond. */
 export const REPORT_MS_MAX = 1500
