@@ -160,7 +160,10 @@ await verify('first-programs', OPTIONS, async (flags, report) => {
     async 'an unclean election'() {
       await cluster.stop(2)
       await order('only-on-node-1', 30)
-      await settle('the orders that only node 1 has', true)
+      // The election destroys these orders, so they must be done before it.
+      const lone = sent.slice(-30)
+      const hasAll = (values: string[]) => lone.every((value) => values.includes(value))
+      await until(async () => hasAll(packed()) && hasAll(await retry(invoiced)), PATIENCE_MS)
       await cluster.kill(1)
       await cluster.start(2)
       await retry(() => log.admin.setConfig({ topic: 'orders' }, { 'unclean.leader.election.enable': true }))
