@@ -123,7 +123,9 @@ export class Copier {
     const name = `dlq.forward.${record.topic}`.slice(0, NAME_LENGTH_MAX)
     const own = record.headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER))
     const headers = [...own, ...factsOf(record, group, error.message, 1, error)]
-    const aside = await local.topic(name, { config: ASIDE_CONFIG })
+    // The program may have bounded a topic that exists.
+    await local.admin.createTopic(name, { config: ASIDE_CONFIG })
+    const aside = await local.topic(name)
     await aside.send({ key, value, timestamp, headers })
     onSetAside(record, error, name)
   }

@@ -117,6 +117,22 @@ describe.concurrent.each([
     await expect.poll(() => topic.offsets(0)).toEqual({ start: 1, end: 1 })
   })
 
+  test('retention waits for the jobs in a partition that was added while the worker was away', async ({ expect }) => {
+    const topic = await log.topic('widened', { partitions: 1, config: { 'retention.ms': 1 } })
+    const options = { group: 'widened', topics: ['widened'] }
+    const first = log.work(options, () => {})
+    await first.ready()
+    await first.close()
+    await log.admin.addPartitions('widened', 2)
+    await topic.send({ value: 'in the new one' }, { partition: 1 })
+    await awaitRetention('widened')
+
+    const done: string[] = []
+    const second = log.work(options, ({ value }) => void done.push(`${value}`))
+    await expect.poll(() => done).toEqual(['in the new one'])
+    await second.close()
+  })
+
   test('compaction waits for the jobs of a key', async ({ expect }) => {
     const config = { 'cleanup.policy': 'compact', 'segment.ms': 1, 'min.cleanable.dirty.ratio': 0 }
     const [held, free] = await Promise.all(
