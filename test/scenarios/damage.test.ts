@@ -207,7 +207,10 @@ test('no aborted record is served while the segment with its marker is away', as
   rmSync(second)
   rmSync(second.replace(/log$/, 'txnindex'))
   await start()
-  expect(await command('consume orders --until-end --format %o\\n')).toMatch(/^exit 0\n! .*before it, at offset 0$/)
+  await using reader = await connect({ bootstrap: `127.0.0.1:${broker.port}` })
+  const topic = await reader.topic('orders')
+  expect(await topic.offsets(0, { isolation: 'read_committed' })).toEqual({ start: 0, end: 0 })
+  expect(await Array.fromAsync(topic.read(0))).toEqual([])
 })
 
 test('a transaction is not called hanging while its coordinator lacks a file', async () => {

@@ -108,7 +108,8 @@ test.each(['darwin', 'win32'])('on %s three processes log to one directory at on
   await node('--input-type=module', '-e', KEEPS_DATA)
   const loggers = await Promise.all([1, 2, 3].map(() => node('test/apps/engine/logger.mjs')))
   expect(loggers.map(({ code }) => code)).toEqual([0, 0, 0])
-  expect((await node('--input-type=module', '-e', COUNTS_LINES)).stdout).toBe('3003\n')
+  // Each logs a thousand lines, and a long one that takes twelve parts.
+  expect((await node('--input-type=module', '-e', COUNTS_LINES)).stdout).toBe('3036\n')
 })
 
 const LOSES_ITS_SOCKET = `

@@ -56,6 +56,10 @@ export const EXTENSIONS: readonly Extension[] = [
     tags: ['ProduceRequest.topicData.partitionData.expectedOffset'],
   },
   {
+    reason: 'The condition must be judged together with its change.',
+    tags: ['IncrementalAlterConfigsRequest.resources.configs.ifUnset'],
+  },
+  {
     reason: 'The reports ride on the heartbeats, and released commands ask for the plan.',
     tags: [
       'ListPartitionReassignmentsRequest.withBalance',

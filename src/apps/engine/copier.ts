@@ -13,6 +13,7 @@ import type { ConsumedBatch } from '../node-api/consuming.ts'
 import type { ConsumedRecord } from '../node-api/delivered.ts'
 import { factsOf } from '../node-api/giving-up.ts'
 import type { Log } from '../node-api/log.ts'
+import { LETTER_BYTES_MAX } from '../node-api/needs/needs.ts'
 import type { Topic } from '../node-api/topic.ts'
 
 /** It waits for room after this many bytes, which is little beside the least memory that a log can have. */
@@ -26,7 +27,7 @@ const ASIDE_CONFIG = {
   'cleanup.policy': 'delete',
   'retention.ms': -1,
   'retention.bytes': -1,
-  'max.message.bytes': 1 << 30,
+  'max.message.bytes': LETTER_BYTES_MAX,
   'message.timestamp.after.max.ms': Number.MAX_SAFE_INTEGER,
   'message.timestamp.before.max.ms': Number.MAX_SAFE_INTEGER,
 }

@@ -1,13 +1,16 @@
 // Copies a local topic to a cluster, at least once and in order. A consumer group remembers how far it has come.
 
+import { HELD_TOPICS } from '../../base/config/groups/group-configs.ts'
 import { checkOptions } from '../../base/config/options.ts'
 import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
+import { CONFIG_APPEND } from '../../base/model/protocol-values.ts'
+import { editConfigs } from '../../client/admin/configs.ts'
 import { EngineClosedError } from '../../client/log/errors.ts'
 import { type ConnectOptions, remoteLogOf } from '../node-api/connect.ts'
 import type { Consumer } from '../node-api/consumer.ts'
 import type { Log } from '../node-api/log.ts'
 import { Copier } from './copier.ts'
-import type { Connect } from './local-log.ts'
+import { type Connect, dialEngine, newClientId } from './local-log.ts'
 import { passLostRanges } from './lost-ranges.ts'
 
 /** The options of `Engine.forward`. */
@@ -25,6 +28,8 @@ export interface ForwardSource {
   readonly log: Log
   readonly connect: Connect
   readonly notify: (message: string) => void
+  /** The engine must not close before this promise has settled. */
+  readonly onHolding?: (holding: Promise<unknown>) => void
 }
 
 const PARTITIONS_AT_ONCE = 8
@@ -34,7 +39,7 @@ const groupsInUse = new WeakMap<Log, Set<string>>()
 
 /** @internal */
 export function forward(
-  { log: local, connect, notify }: ForwardSource,
+  { log: local, connect, notify, onHolding }: ForwardSource,
   topic: string,
   remote: Log | ConnectOptions,
   options: ForwardOptions,
@@ -66,6 +71,7 @@ export function forward(
     { ...limits, group, topics: [topic], holdRetention: true, onError },
     (batch, signal) => copier.copy(batch, signal),
   )
+  onHolding?.(holdAtOnce(connect, group, topic))
   consumer.mayAbort = true
   passLostRanges(consumer, connect)
   groupsInUse.set(local, groups.add(group))
@@ -74,6 +80,17 @@ export function forward(
     own?.abort(new EngineClosedError('the forwarding has ended'))
   }
   return consumer
+}
+
+/** The consumer takes the hold too, and tells of a failure. But the program may close before that has started. */
+async function holdAtOnce(connect: Connect, group: string, topic: string): Promise<void> {
+  const ending = new AbortController()
+  try {
+    const engine = await dialEngine(connect, newClientId('engine'), ending.signal)
+    await editConfigs(engine, { group }, [{ name: HELD_TOPICS, value: topic, configOperation: CONFIG_APPEND }])
+  } finally {
+    ending.abort()
+  }
 }
 
 function isLog(remote: Log | ConnectOptions): remote is Log {

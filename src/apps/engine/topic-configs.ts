@@ -1,9 +1,11 @@
 // Gives the engine's topics what they need: they keep their records, unless the program has chosen a retention.
 //
 // Owner: the calling thread. It works on the engine's own image of the metadata, so an opening needs no client.
+
 import type { Settings } from '../../base/config/settings.ts'
 import { effectiveTopicConfig, topicConfigs } from '../../base/config/topic-configs.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import type { Notify } from '../../client/routing/retries.ts'
 import type { MetadataImage } from '../../cluster/metadata/image.ts'
 import { serverPropertyOf } from '../../cluster/metadata/topic-defaults.ts'
 import type { EngineBroker } from '../../server/broker/engine-broker.ts'
@@ -34,7 +36,12 @@ export class TopicConfigs implements Applicant {
       return { values, setNames: new Set(this.#image.configs.ofTopic(topic)?.keys()) }
     },
     edit: async (subject, edits) => {
-      const changes = edits.map(({ name, value }) => ({ name, value, operation: 'set' as const }))
+      const changes = edits.map(({ name, value, ifUnset = false }) => ({
+        name,
+        value,
+        ifUnset,
+        operation: 'set' as const,
+      }))
       const topics = [{ name: (subject as { topic: string }).topic, changes }]
       const [altered] = await this.#submit('alter-topic-configs', { topics, isWhole: false, validateOnly: false })
       return altered?.error ?? null
@@ -44,6 +51,17 @@ export class TopicConfigs implements Applicant {
   /** A new topic gets these configs, so that it needs no second change of the metadata. */
   get ofNewTopic(): Record<string, string> {
     return this.#inheritsKafkasRetention('') ? { [ENGINE_TOPIC.name]: ENGINE_TOPIC.value } : {}
+  }
+
+  /** An opening without the setting may have stored that config, or the program may have asked for it. */
+  tellOfKeptTopics(notify: Notify): void {
+    if (this.#inheritsKafkasRetention('') || Number(this.#effective('', ENGINE_TOPIC.name).value) < 0) return
+    const isKept = ({ name }: { name: string }) =>
+      !isInternalTopic(name) && this.#image.configs.ofTopic(name)?.get(ENGINE_TOPIC.name) === ENGINE_TOPIC.value
+    const [first, ...others] = [...this.#image.topics.all()].filter(isKept)
+    if (first === undefined) return
+    const subject = others.length === 0 ? `${first.name} has` : `${first.name} and ${others.length} more topics have`
+    notify(`${subject} retention.ms=-1, which overrides the engine's retention: admin.deleteConfig removes it`)
   }
 
   onTopic(name: string): void {

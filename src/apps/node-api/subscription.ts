@@ -1,5 +1,6 @@
 // The topics of one consumer: those that it names, and those that its patterns match now.
 
+import { USUAL_DEAD_LETTERS_PREFIX } from '../../base/config/groups/dead-letter-topics.ts'
 import { TopicNotFoundError } from '../../client/log/errors.ts'
 import { metadataOf } from '../../client/routing/metadata.ts'
 import { ignoreTransient, pause } from '../../client/routing/retries.ts'
@@ -12,6 +13,8 @@ const MATCH_MS = 5000
 
 export class Subscription {
   readonly topics = new Map<string, TopicLeaders>()
+  /** It is called after each further look for topics. */
+  afterMatching: () => Promise<void> | undefined = () => undefined
   readonly #names: readonly string[]
   readonly #patterns: readonly RegExp[]
   readonly #router: Router
@@ -19,9 +22,11 @@ export class Subscription {
   readonly #ending = new AbortController()
   /** The group's dead letters go to this topic, so no pattern takes it. */
   #excluded: string | undefined
+  readonly #isShared: boolean
   #turn = 0
 
-  constructor(wanted: readonly (string | RegExp)[], router: Router, opening: Opening) {
+  constructor(wanted: readonly (string | RegExp)[], isShared: boolean, router: Router, opening: Opening) {
+    this.#isShared = isShared
     this.#names = wanted.filter((each) => typeof each === 'string')
     this.#patterns = wanted.filter((each) => typeof each !== 'string')
     this.#router = router
@@ -46,6 +51,7 @@ export class Subscription {
     const { signal } = this.#ending
     for (await pause(MATCH_MS, signal); !signal.aborted; await pause(MATCH_MS, signal)) {
       await this.#addMatches().catch(ignoreTransient)
+      await this.afterMatching()
     }
   }
 
@@ -53,12 +59,18 @@ export class Subscription {
     const { topics } = await this.#router.atAny(this.#turn++, (broker) => metadataOf(broker, null))
     for (const { name, isInternal } of topics) {
       if (name === null || isInternal || name === this.#excluded || this.topics.has(name)) continue
-      // Unlike `test`, this keeps no position in a global pattern.
-      if (!this.#patterns.some((pattern) => name.search(pattern) >= 0)) continue
+      if (!this.#patterns.some((pattern) => this.#matches(pattern, name))) continue
       await this.#add(name, () => this.#remove(name)).catch((error) => {
         if (!(error instanceof TopicNotFoundError)) throw error
       })
     }
+  }
+
+  /** A worker that took another's dead letters by mistake would run them, and two such would pass a job on for ever. */
+  #matches(pattern: RegExp, name: string): boolean {
+    if (this.#isShared && name.startsWith(USUAL_DEAD_LETTERS_PREFIX) && !/dlq/i.test(pattern.source)) return false
+    // Unlike `test`, this keeps no position in a global pattern.
+    return name.search(pattern) >= 0
   }
 
   async #add(name: string, onLost: (error: unknown) => void): Promise<void> {

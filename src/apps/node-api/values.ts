@@ -79,11 +79,12 @@ function parsedAgain(text: string): unknown {
 }
 
 /**
- * Writes a bigint as its digits. Throws for what JSON would silently turn into `null`, `{}` or a list of numbers.
- * `each` has passed its `toJSON`.
+ * Writes a bigint as its digits, and so large a number with an exponent, so that each is read as what it was. Throws
+ * for what JSON would silently turn into `null`, `{}` or a list of numbers. `each` has passed its `toJSON`.
  */
 function refuseLosses(this: Record<string, unknown>, name: string, each: unknown): unknown {
   if (typeof each === 'bigint') return JSON.rawJSON(`${each}`)
+  if (Number.isInteger(each) && !Number.isSafeInteger(each)) return JSON.rawJSON((each as number).toExponential())
   const given = this[name]
   const isLost =
     typeof given === 'object'

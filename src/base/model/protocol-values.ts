@@ -50,6 +50,7 @@ export const BROKER_DEFAULT = -1
 export const CONFIG_SET = 0
 export const CONFIG_DELETE = 1
 export const CONFIG_APPEND = 2
+export const CONFIG_SUBTRACT = 3
 
 /** DescribeConfigs says where each value comes from. These are the numbers of Kafka's `ConfigSource`. */
 export const DYNAMIC_TOPIC_CONFIG = 1

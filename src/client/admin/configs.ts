@@ -41,6 +41,8 @@ export interface NamedValue {
 export interface ConfigEdit extends NamedValue {
   /** Kafka's number for setting the value, or for adding it to a list. */
   readonly configOperation: number
+  /** A controller of millrace refuses the edit if the config has been set to another value. */
+  readonly ifUnset?: boolean
 }
 
 /** Resolves to a result for each resource, with only `keys`, or with all configs if that is null. */

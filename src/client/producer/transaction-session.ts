@@ -78,7 +78,7 @@ export class TransactionSession implements Identity {
     const broken = writers.find((writer) => writer.queue.producer === null && this.#begun.has(writer))
     if (broken !== undefined) throw broken.lastError ?? new RefusedError(ErrorCode.OutOfOrderSequenceNumber, null)
     this.#ending = 'abort'
-    await this.#call(async (coordinator) => {
+    const isTopicMissing = await this.#call(async (coordinator) => {
       const { resultsByTopicV3AndBelow } = await coordinator.request(ADD_PARTITIONS, {
         transactions: [],
         v3AndBelowTransactionalId: this.transactionalId,
@@ -86,9 +86,15 @@ export class TransactionSession implements Identity {
         v3AndBelowProducerEpoch: this.#producer.producerEpoch,
         v3AndBelowTopics: byTopic(writers).map(({ topic, partitions }) => ({ name: topic, partitions })),
       })
-      for (const { partitionErrorCode } of resultsByTopicV3AndBelow.flatMap((topic) => topic.resultsByPartition))
-        if (partitionErrorCode !== ErrorCode.OperationNotAttempted) throwIfError(partitionErrorCode)
+      const codes = resultsByTopicV3AndBelow.flatMap((topic) =>
+        topic.resultsByPartition.map((each) => each.partitionErrorCode),
+      )
+      if (codes.includes(ErrorCode.UnknownTopicOrPartition)) return true
+      for (const code of codes) if (code !== ErrorCode.OperationNotAttempted) throwIfError(code)
+      return false
     })
+    // The sender retries this, since only it can tell a deleted topic from a new one.
+    if (isTopicMissing) throwIfError(ErrorCode.UnknownTopicOrPartition)
     for (const writer of writers) {
       writer.queue.producer = this.#producer
       this.#begun.add(writer)

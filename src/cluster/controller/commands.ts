@@ -109,6 +109,8 @@ export interface ConfigChange {
   readonly name: string
   readonly operation: 'set' | 'delete' | 'append' | 'subtract'
   readonly value: string
+  /** A `set` with this replaces no other value. */
+  readonly ifUnset?: boolean
 }
 
 export interface ConfigChanges {

@@ -94,7 +94,7 @@ export class RetentionHold {
     this.#tombstones.release(limitedOffset)
   }
 
-  /** A group that has no offset in the log has Infinity. One that is missing holds all. */
+  /** A group that is missing holds all. */
   onUnlimitedOffsets(offsets: ReadonlyMap<string, number>): void {
     this.#unlimitedOffsets = offsets
   }

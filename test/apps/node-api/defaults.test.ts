@@ -1,6 +1,9 @@
 // With no option set, no job or record is lost, skipped or done twice, on a connection and on the engine alike.
-import { afterAll, describe, expect, test } from 'vitest'
+
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Log } from '../../../src/index.ts'
+import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
+import { until } from '../../kit/until.ts'
 import { millrace } from '../cli/millrace.ts'
 import { Broker, connect, Engine, gate, QUICK_GROUPS, upTo, valuesIn } from './package.ts'
 
@@ -29,7 +32,7 @@ describe.concurrent.each([
     const canary = await log.topic(`${name}-canary`, { config: { 'retention.ms': 1 } })
     for (const _ of upTo(2)) {
       const { offset } = await canary.send({ value: 'expires' }, { partition: 0 })
-      await expect.poll(async () => (await canary.offsets(0)).start).toBeGreaterThan(offset)
+      await until(async () => (await canary.offsets(0)).start > offset, 30_000)
     }
   }
 
@@ -133,6 +136,43 @@ describe.concurrent.each([
     await second.close()
   })
 
+  test('retention waits for the jobs of a topic that was created again while the worker was away', async ({
+    expect,
+  }) => {
+    const options = { partitions: 1, config: { 'retention.ms': 1 } }
+    await log.topic('anew', options)
+    const worker = log.work({ group: 'anew', topics: ['anew'] }, () => {})
+    await worker.ready()
+    await worker.close()
+    await log.admin.deleteTopic('anew')
+    const topic = await log.topic('anew', options)
+    await topic.send({ value: 'a job' })
+    await awaitRetention('anew')
+    expect(await valuesIn(topic)).toEqual(['a job'])
+  })
+
+  test("a worker's pattern takes no other group's dead letters, also from a topic that their watcher has made", async ({
+    expect,
+  }) => {
+    const topic = await log.topic('shop.parcels', { partitions: 1 })
+    const letters = await log.topic('dlq.label.parcels', { partitions: 1 })
+    await topic.send({ value: 'too heavy' })
+    const labeller = log.work({ group: 'label.parcels', topics: [/\.parcels$/] }, (job) => job.reject())
+    await expect.poll(() => valuesIn(letters)).toEqual(['too heavy'])
+    const biller = log.work({ group: 'bill.parcels', topics: [/\.parcels$/] }, () => {})
+    await biller.ready()
+    const config = await log.admin.describeConfig({ group: 'bill.parcels' })
+    expect(config['millrace.retention.hold.topics']).toBe('shop.parcels')
+    await Promise.all([labeller.close(), biller.close()])
+  })
+
+  test('of two calls at once, neither weakens the retention that the other has asked for', async ({ expect }) => {
+    await log.topic('contended', { partitions: 1 })
+    const ask = (ms: number) => log.topic('contended', { config: { 'retention.ms': ms } })
+    const [forGood] = await Promise.allSettled([ask(-1), ask(4 * WEEK_MS)])
+    expect(await configOf('contended', 'retention.ms')).toBe(forGood.status === 'fulfilled' ? '-1' : `${4 * WEEK_MS}`)
+  })
+
   test('compaction waits for the jobs of a key', async ({ expect }) => {
     const config = { 'cleanup.policy': 'compact', 'segment.ms': 1, 'min.cleanable.dirty.ratio': 0 }
     const [held, free] = await Promise.all(
@@ -196,4 +236,48 @@ test('a connection and the command refuse a topic with too little, and raise a r
   expect(await create('--partitions 2')).toContain('audit has 1 partitions, not 2')
   expect(await create('--config retention.ms=-1')).toContain('has got retention.ms=-1')
   expect(await remote.admin.describeConfig({ topic: 'audit' })).toMatchObject({ 'retention.ms': '-1' })
+})
+
+test('json gives back a large number as a number, and a bigint as a bigint', async () => {
+  const topic = await remote.topic('large', { partitions: 1, json: true })
+  const value = { number: 2 ** 60, bigint: 2n ** 60n + 1n }
+  await topic.send({ value })
+  const [record] = (await Array.fromAsync(topic.read(0))).flatMap((batch) => [...batch])
+  expect(await topic.decode(record!)).toEqual(value)
+})
+
+test('a transaction that sends to a deleted topic ends long before its timeout', async () => {
+  const topic = await remote.topic('vanished')
+  await remote.admin.deleteTopic('vanished')
+  const sending = remote.transaction('late', (tx) => tx.send(topic, { value: 'lost' }))
+  await expect(sending).rejects.toThrow('vanished was deleted')
+})
+
+test('a group that has only a hold is deleted with it, and deleted topics make room in a full one', async () => {
+  const name = 'millrace.retention.hold.topics'
+  const heldBy = async (group: string) => (await remote.admin.describeConfig({ group }))[name]
+  const deleted = upTo(131).map((i) => `${i}`.padEnd(249, '-'))
+  await remote.admin.setConfig({ group: 'daily' }, { [name]: deleted.join() })
+  const today = 'today'.padEnd(249, '-')
+  await remote.topic(today)
+  const worker = remote.work({ group: 'daily', topics: [today] }, () => {})
+  await worker.ready()
+  await worker.close()
+  expect(await heldBy('daily')).toBe(today)
+
+  await remote.admin.setConfig({ group: 'never-joined' }, { [name]: today })
+  await remote.admin.deleteGroup('never-joined')
+  expect(await heldBy('never-joined')).toBe('')
+})
+
+test('a forwarding holds its topic although the engine closes at once', async () => {
+  const dir = temporaryDirectory('forward')
+  onTestFinished(() => removeDirectory(dir))
+  const first = await Engine.open({ dir, onNotice() {} })
+  await first.topic('visits')
+  first.forward('visits', remote, { group: 'upstream' })
+  await first.close()
+  await using second = await Engine.open({ dir })
+  const config = await second.admin.describeConfig({ group: 'upstream' })
+  expect(config['millrace.retention.hold.topics']).toBe('visits')
 })

@@ -71,7 +71,8 @@ export class RedriveTopic {
 
   /** The record gets the present time, or retention might delete it at once. */
   async add(partition: number, { key, value, headers }: FetchedRecord): Promise<void> {
-    this.#sender ??= await RecordSender.start(this.leaders, this.#failing, Codec.None)
+    // The record may fit its topic only because it was compressed, and every client reads gzip.
+    this.#sender ??= await RecordSender.start(this.leaders, this.#failing, Codec.Gzip)
     this.#placement ??= await this.leaders.router.atAny(0, (broker) => placementOf(broker, this.leaders.topic))
     this.#sender.add({ key, value, headers, partition: this.#placement(key, partition) })
     await this.#sender.room()

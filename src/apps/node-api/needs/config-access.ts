@@ -1,8 +1,10 @@
 // Reads and changes the configs of a topic or a group, for meet-needs.ts.
+
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { DYNAMIC_GROUP_CONFIG, DYNAMIC_TOPIC_CONFIG } from '../../../base/model/protocol-values.ts'
 import { type ConfigEdit, editConfigs, optionalConfigsOf } from '../../../client/admin/configs.ts'
 import { type Client, throwIfError } from '../../../client/client.ts'
+import { metadataOf } from '../../../client/routing/metadata.ts'
 import { mayPass } from '../../../client/routing/retries.ts'
 
 export type Subject = { readonly topic: string } | { readonly group: string }
@@ -44,6 +46,8 @@ export function accessAtBrokers(
       atBroker(labelOf(subject), async (broker) => {
         const [result] = await optionalConfigsOf(broker, [subject], null)
         if (result === undefined || isDenial(result.errorCode)) return undefined
+        if (result.errorCode === ErrorCode.UnknownTopicOrPartition && (await isHidden(broker, result.resourceName)))
+          return undefined
         throwIfError(result.errorCode, result.errorMessage)
         const ownSource = 'topic' in subject ? DYNAMIC_TOPIC_CONFIG : DYNAMIC_GROUP_CONFIG
         const own = result.configs.filter(({ configSource }) => configSource === ownSource)
@@ -59,4 +63,9 @@ export function accessAtBrokers(
         return errorCode === ErrorCode.None ? null : { code: errorCode, message: errors.join() }
       }),
   }
+}
+
+/** A user who may not describe a topic cannot have created it, so it is no use to wait for it. */
+async function isHidden(broker: Client, topic: string): Promise<boolean> {
+  return (await metadataOf(broker, [topic])).topics[0]?.errorCode === ErrorCode.TopicAuthorizationFailed
 }

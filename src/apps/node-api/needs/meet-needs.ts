@@ -1,8 +1,10 @@
 // Gives a topic or a group what a call needs of it, or refuses the call before it has done any harm.
 //
 // Invariant: it sets only configs that nobody has set, and only adds to lists. So it weakens nothing of anybody else's.
+import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { CONFIG_APPEND, CONFIG_SET } from '../../../base/model/protocol-values.ts'
 import { type EngineError, InvalidTopicError, UnsupportedError } from '../../../client/log/errors.ts'
+import { pause } from '../../../client/routing/retries.ts'
 import { type ConfigAccess, type FoundConfigs, isDenial, labelOf, type Subject } from './config-access.ts'
 import type { Need, Risk } from './needs.ts'
 import { givesAtLeast } from './strength.ts'
@@ -17,6 +19,11 @@ export interface Applicant {
 
 /** Another policy makes a topic remove other records, so it is never changed in passing. */
 const NEVER_APPLIED = 'cleanup.policy'
+/** Somebody else has set a config meanwhile, and the brokers take a moment to learn of it. */
+const REREAD_MS = 50
+const REREADS_MAX = 40
+/** A hold may name thousands of topics. */
+const SHOWN_CHARACTERS_MAX = 200
 
 /**
  * Resolves to the configs that it has set. `found` spares a read if the caller has just made one. Rejects with an
@@ -27,6 +34,7 @@ export async function meetNeeds(
   subject: Subject,
   needs: readonly Need[],
   found?: FoundConfigs,
+  rereadCount = 0,
 ): Promise<Need[]> {
   if (needs.length === 0) return []
   const refusal = (unmet: readonly Need[], cause: string) => refusalOf(subject, cause, risksOf(unmet), audience)
@@ -50,11 +58,16 @@ export async function meetNeeds(
   if (unmet.length === 0) return []
 
   const edits = unmet.map(({ name, value, ifSet }) => {
-    return { name, value, configOperation: ifSet === 'extend' ? CONFIG_APPEND : CONFIG_SET }
+    if (ifSet === 'extend') return { name, value, configOperation: CONFIG_APPEND }
+    return { name, value, configOperation: CONFIG_SET, ifUnset: !setNames.has(name) }
   })
   const refused = await access.edit(subject, edits)
   if (refused === null) return unmet
-  const settings = unmet.map(({ name, value }) => `${name}=${value}`).join(' ')
+  if (refused.code === ErrorCode.InvalidUpdateVersion && rereadCount < REREADS_MAX) {
+    await pause(REREAD_MS)
+    return meetNeeds({ access, audience }, subject, needs, undefined, rereadCount + 1)
+  }
+  const settings = unmet.map(({ name, value }) => `${name}=${value.slice(0, SHOWN_CHARACTERS_MAX)}`).join(' ')
   const right = isDenial(refused.code) ? ', which takes the right AlterConfigs on it' : ''
   throw refusal(unmet, `it needs ${settings}${right} (${refused.message})`)
 }

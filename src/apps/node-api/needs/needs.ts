@@ -34,9 +34,9 @@ export interface Risk {
 export interface Need extends NamedValue {
   /**
    * This applies if somebody has set a weaker value. A default of ours gives way to that, a program's own wish is
-   * refused, and a list is extended.
+   * refused, and a list is extended. Only a value that millrace itself has set is replaced.
    */
-  readonly ifSet: 'give way' | 'refuse' | 'extend'
+  readonly ifSet: 'give way' | 'refuse' | 'extend' | 'replace'
   readonly risk?: Risk
 }
 
@@ -81,15 +81,18 @@ export function holdNeed(topics: Iterable<string>): Need {
   }
 }
 
+/** A source's limit may rise, and it applies to compressed batches. So the topic of its letters has none of its own. */
+export const LETTER_BYTES_MAX = 1 << 30
+
 /** Only the letters of a share group, which the brokers write, need the topic's consent. */
-export function letterTopicNeeds(letterBytesMax: number, isOfShareGroup: boolean): Need[] {
+export function letterTopicNeeds(isOfShareGroup: boolean): Need[] {
   const risk = { ...DROPPED_JOBS, harm: 'dead letters could be lost' }
   return [
     ...(isOfShareGroup ? [{ name: DEAD_LETTERS_ENABLE, value: 'true', ifSet: 'refuse' as const, risk }] : []),
     { name: 'cleanup.policy', value: 'delete', ifSet: 'refuse', risk },
     { name: 'retention.ms', value: '-1', ifSet: 'give way', risk },
     { name: 'retention.bytes', value: '-1', ifSet: 'give way', risk },
-    { name: 'max.message.bytes', value: `${letterBytesMax}`, ifSet: 'give way', risk },
+    { name: 'max.message.bytes', value: `${LETTER_BYTES_MAX}`, ifSet: 'give way', risk },
   ]
 }
 

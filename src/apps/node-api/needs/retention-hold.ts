@@ -1,6 +1,5 @@
 // Keeps retention from deleting the records that a group has not finished, in all topics that it comes to read.
 import { HELD_TOPICS } from '../../../base/config/groups/group-configs.ts'
-import { UnsupportedError } from '../../../client/log/errors.ts'
 import { pause } from '../../../client/routing/retries.ts'
 import type { Topics } from '../../../client/routing/topic-leaders.ts'
 import type { Opening } from '../opening.ts'
@@ -8,15 +7,14 @@ import type { FoundConfigs } from './config-access.ts'
 import { meetNeeds, refusalOf, risksOf } from './meet-needs.ts'
 import { holdNeed } from './needs.ts'
 
-/** A topic that a pattern adds is new, so none of its records is near its retention within this time. */
-const RENEW_MS = 10_000
-const UNKNOWN_TO_CONTROLLER = `Unknown group config name: ${HELD_TOPICS}`
+/** Every broker has learnt of a deletion by then. */
+const CHECK_MS = 10_000
 
 export class RetentionHold {
   readonly #group: string
   readonly #topics: Topics
   readonly #opening: Opening
-  readonly #safeTopics = new Set<string>()
+  readonly #safeTopicIds = new Set<string>()
 
   constructor(group: string, topics: Topics, opening: Opening) {
     this.#group = group
@@ -26,30 +24,25 @@ export class RetentionHold {
 
   /** `found` spares a read of the group's configs. */
   async take(found?: FoundConfigs): Promise<void> {
-    const topics = [...this.#topics.keys()].filter((topic) => !this.#safeTopics.has(topic))
-    if (topics.length === 0) return
-    if (!(await this.#opening.isMillrace())) await this.#requireNoRetention(topics)
-    else if (!(await this.#hold(topics, found))) return
-    for (const topic of topics) this.#safeTopics.add(topic)
+    const unsafe = [...this.#topics.values()].filter(({ topicId }) => !this.#safeTopicIds.has(topicId))
+    if (unsafe.length === 0) return
+    const topics = unsafe.map(({ topic }) => topic)
+    await ((await this.#opening.isMillrace()) ? this.#hold(topics, found) : this.#requireNoRetention(topics))
+    for (const { topicId } of unsafe) this.#safeTopicIds.add(topicId)
   }
 
-  /** Takes the hold of further topics, until the signal aborts. */
-  async renewUntil(signal: AbortSignal): Promise<void> {
-    for (await pause(RENEW_MS, signal); !signal.aborted; await pause(RENEW_MS, signal)) {
-      await this.take().catch((error) => signal.aborted || Promise.reject(error))
-    }
+  /** The first look may have found the hold of a group that was just being deleted. */
+  async checkLater(signal: AbortSignal): Promise<void> {
+    await pause(CHECK_MS, signal)
+    this.#safeTopicIds.clear()
+    if (!signal.aborted) await this.take()
   }
 
-  /** Resolves to false during a rolling upgrade, while a node does not know the config yet. */
-  async #hold(topics: readonly string[], found: FoundConfigs | undefined): Promise<boolean> {
-    try {
-      await meetNeeds(this.#opening, { group: this.#group }, [holdNeed(topics)], found)
-      return true
-    } catch (error) {
-      const isUnknown = (text: string) => text.includes(UNKNOWN_TO_CONTROLLER) || text.includes('type is not LIST')
-      if (error instanceof UnsupportedError && isUnknown(error.message)) return false
-      throw error
-    }
+  async #hold(topics: readonly string[], given: FoundConfigs | undefined): Promise<void> {
+    const subject = { group: this.#group }
+    const found = given ?? (await this.#opening.access.read(subject))
+    if (found !== undefined) requireKnownHold(this.#group, found, this.#opening)
+    await meetNeeds(this.#opening, subject, [holdNeed(topics)], found)
   }
 
   /** Apache Kafka holds nothing, so only a topic that removes no record is safe there. */
@@ -65,4 +58,10 @@ export class RetentionHold {
       throw refusalOf({ group: this.#group }, cause, risksOf([holdNeed([])]), this.#opening.audience)
     }
   }
+}
+
+export function requireKnownHold(group: string, { values }: FoundConfigs, { audience }: Opening): void {
+  if (values.has(HELD_TOPICS)) return
+  const cause = `its brokers do not know ${HELD_TOPICS}: upgrade them before their programs`
+  throw refusalOf({ group }, cause, risksOf([holdNeed([])]), audience)
 }

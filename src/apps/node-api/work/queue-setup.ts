@@ -8,7 +8,7 @@ import type { FoundConfigs } from '../needs/config-access.ts'
 import { letterTopicOf, prepareLetterTopic } from '../needs/letter-topic.ts'
 import { meetNeeds, refusalOf } from '../needs/meet-needs.ts'
 import { COMMITTED_JOBS, DROPPED_JOBS, deadLetterNeeds, FIRST_JOB, holdNeed, type Need } from '../needs/needs.ts'
-import type { RetentionHold } from '../needs/retention-hold.ts'
+import { type RetentionHold, requireKnownHold } from '../needs/retention-hold.ts'
 import type { Opening } from '../opening.ts'
 import type { Configs, GroupConfigs, Notices } from './group-configs.ts'
 import { AT_FIRST_JOB, beginAtTime, type QueueStart } from './queue-start.ts'
@@ -60,6 +60,7 @@ export async function prepareQueue(request: QueueRequest, opening: Opening, noti
   // One refusal names every option that a worker with narrow rights needs.
   const all = hold === null || !isMillrace ? needs : [...needs, holdNeed(topics.keys())]
   if (found === undefined && all.length > 0) await meetNeeds(opening, { group }, all)
+  if (found !== undefined && all !== needs) requireKnownHold(group, found, opening)
   if (found !== undefined && all.length > 0) await requireRight(group, all, found, opening)
   if (letters !== '') await requireLetters(group, letters, opening)
   if (!isMillrace) await hold?.take()

@@ -115,7 +115,7 @@ const DEFINITIONS = {
     type: 'LIST',
     default: '',
     documentation:
-      'The topics whose retention and compaction wait for the group, without a limit, for as long as it has offsets there.',
+      'The topics whose retention and compaction wait for the group, without a limit. A deletion of the group removes it.',
   },
   'millrace.share.ordering': own('millrace.share.ordering'),
   'millrace.share.delay.max.ms': own('millrace.share.delay.max.ms'),

@@ -93,7 +93,7 @@ function readIncrementalAlterConfigsResource(reader: Reader, version: number): I
   }
   into.resourceType = reader.readInt8()
   into.resourceName = reader.readString(flexible)
-  into.configs = readItems(reader, version, reader.readArrayCount(flexible, 4, 64), readIncrementallyAlterableConfig)
+  into.configs = readItems(reader, version, reader.readArrayCount(flexible, 4, 72), readIncrementallyAlterableConfig)
   if (flexible) reader.skipTaggedFields()
   return into
 }
@@ -115,6 +115,7 @@ export interface IncrementallyAlterableConfig {
   name: string
   configOperation: number
   value: string | null
+  ifUnset?: boolean
 }
 
 function readIncrementallyAlterableConfig(reader: Reader, version: number): IncrementallyAlterableConfig {
@@ -127,7 +128,16 @@ function readIncrementallyAlterableConfig(reader: Reader, version: number): Incr
   into.name = reader.readString(flexible)
   into.configOperation = reader.readInt8()
   into.value = reader.readNullableString(flexible)
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        into.ifUnset = reader.readBool()
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -136,7 +146,17 @@ function writeIncrementallyAlterableConfig(writer: Writer, version: number, valu
   writer.writeString(value.name, flexible)
   writer.writeInt8(value.configOperation)
   writer.writeNullableString(value.value, flexible)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.ifUnset !== undefined) {
+      const mark = writer.beginTag(10000)
+      writer.writeBool(value.ifUnset)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }
 
 export interface IncrementalAlterConfigsResponse {

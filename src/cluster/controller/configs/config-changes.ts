@@ -12,12 +12,14 @@ interface Definition {
 
 /** Applies one change to `configs`, or returns the error. `definition` is undefined for an unknown config. */
 export function applyChange(
-  { name, operation, value }: ConfigChange,
+  { name, operation, value, ifUnset }: ConfigChange,
   configs: Map<string, string>,
   definition: Definition | undefined,
 ): ApiError | null {
   switch (operation) {
     case 'set':
+      if (ifUnset && (configs.get(name) ?? value) !== value)
+        return { code: ErrorCode.InvalidUpdateVersion, message: `${name} has been set meanwhile.` }
       return set(configs, name, value)
     case 'delete':
       configs.delete(name)

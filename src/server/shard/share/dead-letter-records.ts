@@ -15,6 +15,8 @@ import { forEachRecord } from './batch-records.ts'
 const RECORD_OVERHEAD_BYTES = 32
 const HEADER_OVERHEAD_BYTES = 8
 const RECORDS_MAX = 2000
+/** Only a single letter may be longer, whatever its topic takes. */
+const BATCH_BYTES_MAX = 1 << 20
 
 export interface Origin {
   readonly groupId: string
@@ -66,7 +68,7 @@ export async function deadLetterBatch(
         copy === undefined ? bare : sealed({ ...bare, ...copy, headers: [...copy.headers, ...bare.headers] }, secret)
       const record = whole !== bare && BATCH_HEADER_BYTES + bytesOf(whole) > bytesMax ? bare : whole
       const bytes = batch.bytes + bytesOf(record)
-      const isFull = batch.records.length === RECORDS_MAX || bytes > Math.min(bytesMax, burstBytes)
+      const isFull = batch.records.length === RECORDS_MAX || bytes > Math.min(bytesMax, burstBytes, BATCH_BYTES_MAX)
       // A letter without its copy begins a batch, so that the ones before it need not wait with it.
       if ((isFull || record !== whole) && batch.records.length > 0) return batch
       batch.bytes = bytes

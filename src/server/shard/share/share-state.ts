@@ -102,19 +102,18 @@ export class ShareStates {
   }
 
   /**
-   * Resolves to 0 before the group's first fetch, to -1 if the share partition has no state, and to null if its
-   * coordinator does not tell at the first attempt.
+   * Resolves to -1 if the share partition has no start offset, and to null if its coordinator does not tell at the
+   * first attempt.
    */
   async startOffsetOf(key: SharePartitionKey): Promise<number | null> {
     if (this.#options.image.topics.byName(SHARE_STATE_TOPIC) === undefined) return -1
-    const { errorCode, startOffset, stateEpoch } = await this.#call(
+    const { errorCode, startOffset } = await this.#call(
       readStateSummary,
       key,
       { partition: key.partition, leaderEpoch: -1 },
       0,
     )
-    if (errorCode !== ErrorCode.None) return null
-    return stateEpoch > 0 ? Math.max(0, startOffset) : startOffset
+    return errorCode === ErrorCode.None ? startOffset : null
   }
 
   beginClose(): void {
