@@ -22,6 +22,15 @@ export interface CommandFeature {
   objectToNewPartitions?(client: Client, topic: string): Promise<string[]>
   /** Resolves to whether a group that has read its partitions to their ends is about to get more. */
   expectsPartitions?(router: Router, group: string, topics: readonly string[]): Promise<boolean>
+  /** Resolves to what must be read before each partition of the topic, for its keys to be in order. */
+  precedentsIn?(broker: Client, topic: string): Promise<(partition: number) => Precedent[]>
+}
+
+/** This partition has earlier records of another one's keys, before the offset `cut`. */
+export interface Precedent {
+  readonly parent: number
+  /** It is negative while it is not known yet. */
+  readonly cut: number
 }
 
 export interface TopicPart {

@@ -234,6 +234,7 @@ export class Reading<Decoded extends DecodedRecord> {
     if (partition === undefined) return
     partition.isPaused = isPaused
     this.#reschedule(partition)
+    if (!isPaused) this.#fetchSoon()
   }
 
   /** Begins no further handler of the partition, and tells the running ones why they should end soon. */

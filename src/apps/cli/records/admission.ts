@@ -84,6 +84,7 @@ export function placed(record: GivenRecord, leaders: TopicLeaders, placing: Plac
   if (placing !== undefined || kept === null || partition === kept) return { ...record, partition }
   throw new InputError(
     `it is from partition ${old}, but ${hash} puts its key in ${topic}-${partition}: ` +
-      `add --place-by ${hash} to place copies by their keys, or --place-by partition to keep their partitions`,
+      `add --place-by ${hash} to place copies by their keys, as those of a topic that has grown need for their order, ` +
+      'or --place-by partition to keep their partitions',
   )
 }

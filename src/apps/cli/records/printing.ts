@@ -11,6 +11,7 @@ import { ShareReading, type ShareTaker } from '../../../client/share/share-readi
 import type { Acquired } from '../../../client/share/share-session.ts'
 import type { QueueStart } from '../../node-api/work/queue-start.ts'
 import { COMMAND_FEATURES } from '../features.ts'
+import { OrderedPartitions } from './ordered-partitions.ts'
 import { FETCHED_BYTES_MAX, type RecordOutput } from './record-output.ts'
 
 const REBALANCE_MS = 20_000
@@ -49,13 +50,14 @@ export async function printAlone(
   chosen: readonly (readonly number[] | null)[],
 ) {
   const counts = topics.map(({ partitionCount }) => partitionCount)
-  for (const [i, leaders] of topics.entries())
-    for (const partition of new Set(chosen[i] ?? Array(counts[i]).keys()))
-      reading.begin(reading.add(leaders, partition), 'from')
+  const ordered = topics.map((leaders) => new OrderedPartitions(reading, leaders))
+  for (const [i, partitions] of ordered.entries())
+    for (const partition of new Set(chosen[i] ?? Array(counts[i]).keys())) partitions.begin(partition, 'from')
   while (!reading.isOver && !reading.isDone) {
     for (const [i, leaders] of topics.entries())
       while (!untilEnd && chosen[i] === null && counts[i]! < leaders.partitionCount)
-        reading.begin(reading.add(leaders, counts[i]!++), 'added')
+        ordered[i]!.begin(counts[i]!++, 'added')
+    await Promise.all(ordered.map((partitions) => partitions.resumeDue()))
     await reading.alarm.wait(BACKOFF_MS)
   }
   reading.end()

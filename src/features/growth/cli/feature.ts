@@ -5,6 +5,8 @@ import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
 import { Failures } from '../../../client/routing/retries.ts'
 import { describeGrowths, growthInWords } from '../admin/describe.ts'
 import { sampleKeys } from '../admin/key-sample.ts'
+import { grownTopicsAt } from '../admin/state.ts'
+import { cutsBefore } from '../model/growth.ts'
 import { addGrowCommand } from './grow.ts'
 import { expectsChildren } from './held-partitions.ts'
 
@@ -28,6 +30,10 @@ export const growthInCommand: CommandFeature = {
     )
   },
   expectsPartitions: expectsChildren,
+  async precedentsIn(broker, topic) {
+    const [grown] = await grownTopicsAt(broker, [topic])
+    return (partition) => (grown === undefined ? [] : cutsBefore(grown.growth, partition))
+  },
   examples: {
     'topic grow': [
       'millrace topic grow orders --times 3 --dry-run',

@@ -353,3 +353,23 @@ test('a time of delivery that is not decimal digits is refused, as an option and
     ...['exit 1', 'due: 0 records written', refusal],
   ])
 })
+
+test("a topic that has grown twice is printed with each key's records in order", async () => {
+  const keys = Array.from({ length: 40 }, (_, i) => `k${i}`)
+  const produce = (value: string) =>
+    millrace('produce grown -k :', { input: [keys.map((key) => `${key}:${value}\n`).join('')] })
+  await millrace('topic create grown')
+  // The first partition takes several fetches.
+  await produce('0'.repeat(100_000))
+  for (const value of ['1', '2']) {
+    expect(await millrace('topic grow grown --times 2 --hash murmur2 --force')).toContain('exit 0')
+    await produce(value)
+  }
+  for (const range of ['--until-end', '--from beginning --count 120']) {
+    const [, ...lines] = await millrace(`consume grown ${range} --format %k:%s\\n`)
+    const valuesOf = (key: string) => lines.flatMap((line) => line.match(`^${key}:(.)`)?.[1] ?? []).join('')
+    expect(new Set(keys.map(valuesOf))).toEqual(new Set(['012']))
+  }
+  const [exit, ...ofChild] = await millrace('consume grown:3 --until-end')
+  expect([exit, ...new Set(ofChild)]).toEqual(['exit 0', '2'])
+}, 60_000)
