@@ -9,6 +9,7 @@ import type { TopicTargets } from '../../../client/producer/topic-targets.ts'
 import type { RecordToProduce } from '../../../client/records.ts'
 import { Failures, RETRY_TIMEOUT_MS } from '../../../client/routing/retries.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
+import { InputError } from '../terminal.ts'
 
 const UNWRITTEN_BYTES_MAX = 16 << 20
 
@@ -36,7 +37,7 @@ export class RecordSender {
   private constructor(leaders: TopicLeaders, identity: IdempotentIdentity, failing: AbortController, codec: number) {
     const onSettled = (recordCount: number, failure: EngineError | null) => {
       if (failure === null) this.writtenCount += recordCount
-      else failing.abort(failure.cause)
+      else failing.abort(failure.cause ?? new InputError(failure.message))
       if (failure?.mayBeWritten) this.uncertainCount += recordCount
     }
     const accumulator = accumulatorWithin(Number.POSITIVE_INFINITY, UNWRITTEN_BYTES_MAX)

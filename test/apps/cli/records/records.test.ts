@@ -373,3 +373,15 @@ test("a topic that has grown twice is printed with each key's records in order",
   const [exit, ...ofChild] = await millrace('consume grown:3 --until-end')
   expect([exit, ...new Set(ofChild)]).toEqual(['exit 0', '2'])
 }, 60_000)
+
+test('a producer whose topic is deleted reports its count and the reason', async () => {
+  await millrace('topic create doomed')
+  const producer = feeding('produce doomed', broker.bootstrap)
+  producer.write('a\n')
+  await millrace('consume doomed --from 0 --count 1')
+  await millrace('topic delete doomed')
+  producer.write('b\n')
+  expect((await producer.end()).filter((line) => !line.includes('still retrying'))).toEqual([
+    ...['exit 1', 'doomed: 1 records written', expect.stringMatching(/^! millrace: doomed was deleted/)],
+  ])
+}, 60_000)
