@@ -1,3 +1,4 @@
+import { realClock } from '../base/lib/real-env.ts'
 import { ErrorCode } from '../base/model/error-codes.ts'
 import { CONSUMER_REPLICA_ID } from '../base/model/protocol-values.ts'
 import { ZERO_UUID } from '../base/model/uuid.ts'
@@ -93,4 +94,12 @@ export async function commitOffsets(
     topics,
   }
   return (await coordinator.request(offsetCommit, request)).topics
+}
+
+/** A time this far ahead may be the present on another clock. */
+const CLOCK_SKEW_MS = 60_000
+
+/** No offset can be committed for such a time, because records before it are yet to be written. */
+export function isInFuture(timestampMs: number): boolean {
+  return timestampMs > realClock.wallMs() + CLOCK_SKEW_MS
 }

@@ -6,7 +6,7 @@ import { NO_EPOCH } from '../../base/model/ids.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import { offsetDelete } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
-import { commitOffsets } from '../offset-requests.ts'
+import { commitOffsets, isInFuture } from '../offset-requests.ts'
 import { nameOf, type TopicChoice, type TopicPartition, topicRows } from '../partitions.ts'
 import { type Cluster, chosenPartitions } from './cluster.ts'
 import { groupErrorLines, throwIfGroupError } from './errors.ts'
@@ -123,6 +123,8 @@ async function planOf(
     const wanted = wantedOf(to, each.currentOffset, timed[row]?.offset ?? -1, end)
     if (errorCode !== ErrorCode.None) errors.push(...groupErrorLines(nameOf(each), errorCode))
     else if (wanted === null) errors.push(`${nameOf(each)}: there is no committed offset to shift`)
+    else if ('timestamp' in to && timed[row]!.offset < 0 && isInFuture(to.timestamp))
+      errors.push(`${nameOf(each)}: the time is in the future, and no record has it: reset to the end, or at that time`)
     else resets.push({ ...each, newOffset: Math.max(earliest[row]!.offset, Math.min(wanted, end)) })
   }
   return { resets, epochs: new Map(latest.map((each) => [nameOf(each), each.leaderEpoch])), errors }

@@ -49,6 +49,12 @@ interface CommittedOrigin {
   readonly finished?: readonly FinishedRange[]
 }
 
+/** A coordinator of millrace gives a group the offset 0 in an added partition. Unlike a commit, that has no epoch. */
+export function isAdded(origin: Origin): boolean {
+  if (typeof origin === 'string' || 'seekTarget' in origin) return origin === 'added'
+  return origin.committed === 0 && origin.epoch === NO_EPOCH && origin.storedFor === undefined
+}
+
 export class PartitionPosition {
   /** If this is set, the fetcher looks it up instead of `ReadRange.start`. It is stage 2 of a seek: see `seeks.ts`. */
   readonly seekTarget: OffsetSpec | undefined
@@ -208,7 +214,7 @@ export class PartitionPosition {
 
   #offsetOfOrigin(bounds: PartitionBounds): number {
     const origin = this.#origin
-    if (origin === 'added' && bounds.awaitedMs === undefined) return bounds.logStart
+    if (origin === 'added') return bounds.logStart
     if (typeof origin === 'string') return this.#beginAtRangeStart(bounds)
     return this.#resumeAtCommitted(origin, bounds)
   }

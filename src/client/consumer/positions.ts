@@ -157,7 +157,7 @@ async function listOffsets(
   return partitions.map((partition) => answersByPartition.get(partition) ?? NOT_IN_RESPONSE)
 }
 
-function isTimestamp(spec: OffsetSpec): spec is { readonly timestampMs: number } {
+export function isTimestamp(spec: OffsetSpec): spec is { readonly timestampMs: number } {
   return typeof spec === 'object' && 'timestampMs' in spec
 }
 

@@ -36,9 +36,9 @@ import { unreadable } from '../unreadable.ts'
 import { AssignedPartition } from './assigned-partition.ts'
 import { FETCH_SIZES, type FetchBudget, Fetcher, type FetcherOptions, type FetchSizes } from './fetcher.ts'
 import { type Attempt, type FailurePolicy, HandlerFailures } from './handler-failures.ts'
-import { type Origin, PartitionPosition } from './partition-position.ts'
+import { isAdded, type Origin, PartitionPosition } from './partition-position.ts'
 import type { BatchDecoder, DecodedRecord, HandlerOrder, Task } from './partition-work.ts'
-import type { ReadRange } from './positions.ts'
+import { isTimestamp, type ReadRange } from './positions.ts'
 
 /** The timer is what resumes a partition after a fetch error, so it runs as often as the shortest backoff lasts. */
 const TIMER_INTERVAL_MS = BACKOFF_MS
@@ -115,6 +115,8 @@ export class Reading<Decoded extends DecodedRecord> {
   /** The program has paused these partitions. They are kept by name, because a pause outlasts the assignment. */
   readonly #pausedNames = new Set<string>()
   readonly #timer = setInterval(() => this.#onTimer(), TIMER_INTERVAL_MS)
+  /** The start was a time in the future when the reading began. */
+  readonly #startsLater: boolean
   /** This has the first fatal error. */
   #failure: Thrown | null = null
   #isPaused = false
@@ -123,6 +125,7 @@ export class Reading<Decoded extends DecodedRecord> {
 
   constructor(options: ReadingOptions<Decoded>) {
     this.options = options
+    this.#startsLater = isTimestamp(options.start) && options.start.timestampMs > realClock.wallMs()
     // A consumer that waits for new records also waits for an offline partition, however long that takes.
     this.outageMs = options.untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY
     this.#timeSlice = new TimeSlice(options.router)
@@ -206,7 +209,8 @@ export class Reading<Decoded extends DecodedRecord> {
       this.hasLoss ||= isLoss
       onJump(`${partition.name}: ${message}`)
     }
-    partition.position = new PartitionPosition(origin, untilEnd, notify)
+    // A partition that is added may get records before such a start too.
+    partition.position = new PartitionPosition(this.#startsLater && isAdded(origin) ? 'from' : origin, untilEnd, notify)
     if (typeof origin === 'object' && 'finished' in origin) partition.work.inherit(origin.finished ?? [])
     this.#fetcher.add(partition, partition.position)
     this.#fetchSoon()

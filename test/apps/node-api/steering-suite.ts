@@ -92,6 +92,24 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       await Promise.all([consumer.close(), tail.return()])
     })
 
+    test('a time in the future also holds in an added partition, and is refused as a place', async ({ expect }) => {
+      const { log, name, member } = await fresh()
+      const from = { time: Date.now() + 600_000 }
+      const seen: string[] = []
+      const consumer = log.consume({ ...member, from }, ({ value }) => seen.push(`${value}`))
+      await consumer.ready()
+      expect(() => consumer.seek({ topic: name, partition: 0 }, from)).toThrow('in the future')
+      await log.admin.addPartitions(name, 2)
+      const topic = await log.topic(name, { partitions: 2 })
+      await topic.appendMany(1, [{ value: 'early' }, { value: 'due', timestamp: from.time }])
+      await until(() => seen.includes('due'), 30_000)
+      expect(seen).toEqual(['due'])
+      await consumer.close()
+      await expect(log.admin.resetOffsets(name, { topic: name }, from)).rejects.toThrow('in the future')
+      const moved = await log.admin.resetOffsets(name, { topic: name, partitions: [1] }, from)
+      expect(moved).toMatchObject([{ partition: 1, offset: 1 }])
+    })
+
     test('a stored position is refused in a topic that was created again', async ({ expect }) => {
       const { log, name, topic, member } = await fresh()
       await fill(topic, 1)
