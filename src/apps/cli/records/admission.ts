@@ -1,17 +1,20 @@
-// Refuses the records that a broker would accept, and then delete, misplace or deliver too early. Also places copies.
+// Refuses the records that a broker would accept, and then delete, misplace or deliver too early. It also refuses those
+// that a broker would refuse while it writes later ones to other partitions. And it places copies.
 //
 // Invariant: without `--place-by`, a copy with a key is written only where both its old partition and its key put it.
 // So whatever was written before a refusal is right under either choice.
 
+import { compressedBatch } from '../../../base/compression/record-batches.ts'
 import { listOf } from '../../../base/config/config-value.ts'
 import { DELIVER_AT_HEADER } from '../../../base/model/acknowledge-type.ts'
+import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { KEY_HASHES, UNPLACED } from '../../../base/model/key-hashes.ts'
 import { optionalConfigsOf } from '../../../client/admin/configs.ts'
 import { throwIfError } from '../../../client/client.ts'
 import { letterNumber, letterText } from '../../../client/dead-letter-headers.ts'
 import { partitionOfKey } from '../../../client/partitioner.ts'
-import type { RecordHeader } from '../../../client/records.ts'
+import { batchOf, type RecordHeader } from '../../../client/records.ts'
 import { Failures } from '../../../client/routing/retries.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { InputError } from '../terminal.ts'
@@ -24,35 +27,94 @@ export type Placing = (typeof PLACINGS)[number]
 /** This is the default of Kafka's `retention.ms`. */
 const WEEK_MS = 604_800_000
 
-export interface Retention {
-  readonly ms: number
+/** No batch of one record takes more than this beside its fields, and no header more than the second. */
+const BATCH_OVERHEAD_BYTES = 128
+const HEADER_OVERHEAD_BYTES = 10
+
+const CONFIGS = [
+  'retention.ms',
+  'cleanup.policy',
+  'compression.type',
+  'max.message.bytes',
+  'message.timestamp.type',
+  'message.timestamp.after.max.ms',
+  'message.timestamp.before.max.ms',
+] as const
+type Config = (typeof CONFIGS)[number]
+
+/** A limit is infinite if it does not apply, or is not known. */
+export interface Limits {
   /** The user may not describe the topic's configs. */
   readonly isAssumed: boolean
+  /** The topic keeps a record this long after the timestamp that its producer has given it. */
+  readonly retentionMs: number
+  readonly afterMsMax: number
+  readonly beforeMsMax: number
+  readonly batchBytesMax: number
+  readonly storesUncompressed: boolean
+  readonly needsKeys: boolean
 }
 
-export const UNLIMITED: Retention = { ms: Number.POSITIVE_INFINITY, isAssumed: false }
-
-/** Resolves to how long the topic keeps a record after the timestamp that its producer has given it. */
-export async function retentionOf({ router, topic }: TopicLeaders): Promise<Retention> {
-  const keys = ['retention.ms', 'cleanup.policy', 'message.timestamp.type']
+export async function limitsOf({ router, topic }: TopicLeaders): Promise<Limits> {
   let turn = 0
   const result = await new Failures(topic, router.notify).retry(router.closed, async () => {
-    const [found] = await router.atAny(turn++, (broker) => optionalConfigsOf(broker, [{ topic }], keys))
+    const [found] = await router.atAny(turn++, (broker) => optionalConfigsOf(broker, [{ topic }], [...CONFIGS]))
     // This broker is yet to learn of the topic.
     if (found?.errorCode === ErrorCode.UnknownTopicOrPartition) throwIfError(found.errorCode)
     return found
   })
-  if (result?.errorCode !== ErrorCode.None) return { ms: WEEK_MS, isAssumed: true }
-  const [ms, policy, timestampType] = keys.map((key) => result.configs.find(({ name }) => name === key)?.value ?? '')
-  const expires = listOf(policy!).includes('delete') && timestampType !== 'LogAppendTime' && Number(ms) >= 0
-  return expires ? { ms: Number(ms), isAssumed: false } : UNLIMITED
+  const isAssumed = result?.errorCode !== ErrorCode.None
+  const textOf = (key: Config) => result?.configs.find(({ name }) => name === key)?.value ?? ''
+  const limitOf = (key: Config, applies = true) =>
+    applies && /^\d+$/.test(textOf(key)) ? Number(textOf(key)) : Number.POSITIVE_INFINITY
+  const policy = listOf(textOf('cleanup.policy'))
+  const keepsTimes = textOf('message.timestamp.type') !== 'LogAppendTime'
+  return {
+    isAssumed,
+    retentionMs: isAssumed ? WEEK_MS : limitOf('retention.ms', keepsTimes && policy.includes('delete')),
+    afterMsMax: limitOf('message.timestamp.after.max.ms', keepsTimes),
+    beforeMsMax: limitOf('message.timestamp.before.max.ms', keepsTimes),
+    batchBytesMax: limitOf('max.message.bytes'),
+    storesUncompressed: textOf('compression.type') === 'uncompressed',
+    needsKeys: policy.includes('compact'),
+  }
 }
 
-export function checkAge({ timestampMs }: GivenRecord, topic: string, { ms, isAssumed }: Retention, wallMs: number) {
-  if (timestampMs === undefined || wallMs - timestampMs <= ms) return
+/** Throws what the broker would refuse the record for, once it is compressed with `codec`. */
+export function checkLimits(record: GivenRecord, topic: string, limits: Limits, codec: number, wallMs: number): void {
+  const { key, timestampMs = wallMs } = record
+  if (key === null && limits.needsKeys) throw new InputError(`it has no key, which the compacted ${topic} needs`)
+  if (timestampMs - wallMs > limits.afterMsMax)
+    throw beyond(`its timestamp, ${timeOf(timestampMs)}, is too far ahead`, topic, 'message.timestamp.after.max.ms')
+  if (wallMs - timestampMs > limits.beforeMsMax)
+    throw beyond(`its timestamp, ${timeOf(timestampMs)}, is too old`, topic, 'message.timestamp.before.max.ms')
+
+  // Only a record that may be too large is encoded for this. A codec makes none twice as long.
+  if (bytesAtMost(record) * (codec === Codec.None ? 1 : 2) <= limits.batchBytesMax) return
+  const plain = batchOf([record])
+  const sent = codec === Codec.None ? plain : compressedBatch(plain, codec, () => 0)
+  const bytes = Math.max(sent.length, limits.storesUncompressed ? plain.length : 0)
+  if (bytes > limits.batchBytesMax) throw beyond(`its ${bytes} bytes are too many`, topic, 'max.message.bytes')
+}
+
+function bytesAtMost({ key, value, headers }: GivenRecord): number {
+  let bytes = BATCH_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
+  if (headers === undefined) return bytes
+  for (const header of headers) bytes += HEADER_OVERHEAD_BYTES + 3 * header.key.length + (header.value?.length ?? 0)
+  return bytes
+}
+
+function beyond(what: string, topic: string, config: Config): InputError {
+  return new InputError(
+    `${what} for ${topic}: first raise the limit with \`millrace config set --topic ${topic} ${config}=…\``,
+  )
+}
+
+export function checkAge({ timestampMs }: GivenRecord, topic: string, limits: Limits, wallMs: number): void {
+  if (timestampMs === undefined || wallMs - timestampMs <= limits.retentionMs) return
   const record = `its timestamp, ${timeOf(timestampMs)},`
   throw new InputError(
-    isAssumed
+    limits.isAssumed
       ? `${record} is over a week old, and this user may not see the retention of ${topic}: if that is long enough, add --force`
       : `${record} is past the retention of ${topic}, which would delete it within minutes: ` +
           `first run \`millrace config set --topic ${topic} retention.ms=-1\`, or add --force`,

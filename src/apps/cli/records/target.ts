@@ -6,7 +6,7 @@
 import { Codec, codecNamed } from '../../../base/model/codec.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { InputError } from '../terminal.ts'
-import { checkAge, checkHeaders, type Placing, placed, type Retention, retentionOf, UNLIMITED } from './admission.ts'
+import { checkAge, checkHeaders, checkLimits, type Limits, limitsOf, type Placing, placed } from './admission.ts'
 import { isKnown, missingTopicError, openForCopies, openNew } from './new-topics.ts'
 import type { GivenRecord } from './record-json.ts'
 import { RecordSender } from './record-sender.ts'
@@ -30,8 +30,9 @@ export class Target {
   readonly #leaders: TopicLeaders
   readonly #failing: AbortController
   readonly #options: TargetOptions
-  /** It is looked up for the first record with a timestamp. */
-  #retention: Retention | null
+  readonly #codec: number
+  /** They are looked up as the topic is opened. */
+  #limits: Limits | null = null
   #isNew = false
   #hasSent = false
 
@@ -47,7 +48,7 @@ export class Target {
     this.#leaders = leaders
     this.#failing = failing
     this.#options = options
-    this.#retention = options.force ? UNLIMITED : null
+    this.#codec = codecNamed(options.compression ?? '') ?? Codec.None
   }
 
   /** Resolves when more records may come. */
@@ -55,22 +56,20 @@ export class Target {
     if (records.length === 0) return
     const hasCopies = records.some(({ record }) => record.isCopy)
     const sender = this.sender ?? (await this.#open(hasCopies ? openForCopies : openNew))
-    if (records.some(({ record }) => record.timestampMs !== undefined))
-      this.#retention ??= await retentionOf(this.#leaders)
-
-    const admitted = this.#admit(records)
+    const admitted = this.#admit(records, this.#limits!)
     this.#hasSent = true
     for (const { record, number } of admitted) inLine(number, () => sender.add(record))
     await sender.room()
   }
 
-  #admit(records: readonly NumberedRecord[]): NumberedRecord[] {
+  #admit(records: readonly NumberedRecord[], limits: Limits): NumberedRecord[] {
     const { topic } = this.#leaders
     const wallMs = Date.now()
     const admit = (record: GivenRecord) => {
       if (record.isCopy && this.#isNew) throw missingTopicError(topic)
       checkHeaders(record.headers)
-      checkAge(record, topic, this.#retention ?? UNLIMITED, wallMs)
+      if (!this.#options.force) checkAge(record, topic, limits, wallMs)
+      checkLimits(record, topic, limits, this.#codec, wallMs)
       return placed(record, this.#leaders, this.#options.placeBy)
     }
     try {
@@ -85,8 +84,8 @@ export class Target {
     const failing = this.#failing
     await open(this.#leaders, (error) => failing.abort(error))
     this.#isNew = open === openNew
-    const codec = codecNamed(this.#options.compression ?? '') ?? Codec.None
-    this.sender = await RecordSender.start(this.#leaders, failing, codec)
+    this.#limits = await limitsOf(this.#leaders)
+    this.sender = await RecordSender.start(this.#leaders, failing, this.#codec)
     return this.sender
   }
 }

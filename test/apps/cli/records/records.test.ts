@@ -132,7 +132,7 @@ test('a group resumes at its committed offsets in every partition', async () => 
 test('a missing partition, topic or broker, and a record that is too large, are reported', async () => {
   expect(await millrace('consume numbers:0,7')).toEqual(['exit 1', '! millrace: numbers has no partition 7'])
   expect((await millrace('produce long', { input: ['x'.repeat(2_000_000)] })).at(-1)).toMatch(
-    /^! millrace: long rejects a record of 2\d{6} bytes: it exceeds max.message.bytes \(MESSAGE_TOO_LARGE\)$/,
+    /^! millrace: line 1: its 2\d{6} bytes are too many for long: .* --topic long max.message.bytes=…`$/,
   )
   expect(await millrace('consume nothing --until-end')).toEqual([
     ...['exit 1', '! millrace: there is no topic nothing (UNKNOWN_TOPIC_OR_PARTITION)'],
@@ -385,3 +385,31 @@ test('a producer whose topic is deleted reports its count and the reason', async
     ...['exit 1', 'doomed: 1 records written', expect.stringMatching(/^! millrace: doomed was deleted/)],
   ])
 }, 60_000)
+
+test.each([
+  ['max.message.bytes=1000', { value: 'x'.repeat(1000) }],
+  ['message.timestamp.after.max.ms=60000', { timestamp: Date.now() + 3_000_000 }],
+  ['message.timestamp.before.max.ms=60000', { timestamp: Date.now() - 3_000_000 }],
+  ['cleanup.policy=compact', { key: null }],
+])('a line that a topic with %s refuses is named, and no later one is written', async (config, odd) => {
+  const [topic, value] = config.split('=')
+  const line = (more = {}) => `${JSON.stringify({ key: 'k', value: 'v', ...more })}\n`
+  await millrace(`topic create ${topic} --partitions 3 --config ${config}`)
+  const producer = feeding(`produce ${topic} --json`, broker.bootstrap)
+  producer.write(line())
+  await millrace(`consume ${topic} --from 0 --count 1`)
+  producer.write(line(odd) + line({ key: 'b' }))
+  const refusal = new RegExp(`line 2: .*${value === 'compact' ? 'no key' : `${topic}=`}.* from line 2$`)
+  expect(await producer.end()).toEqual(['exit 1', `${topic}: 1 records written`, expect.stringMatching(refusal)])
+})
+
+test('a record is measured as the broker does: with its batch, and after its compression', async () => {
+  await millrace('topic create tight --config max.message.bytes=1000')
+  const exitOf = async (bytes: number, options = '') =>
+    (await millrace(`produce tight${options}`, { input: ['x'.repeat(bytes)] })).join()
+  expect(await exitOf(930)).toMatch(/^exit 0/)
+  expect(await exitOf(931)).toMatch(/^exit 1.*line 1: its 1001 bytes/)
+  expect(await exitOf(5000, ' -z gzip')).toMatch(/^exit 0/)
+  await millrace('config set --topic tight compression.type=uncompressed')
+  expect(await exitOf(5000, ' -z gzip')).toMatch(/^exit 1.*line 1: its 5070 bytes/)
+})
