@@ -4,7 +4,7 @@ import { usingCluster } from '../../../apps/cli/remote.ts'
 import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
 import { Failures } from '../../../client/routing/retries.ts'
 import { describeGrowths, growthInWords } from '../admin/describe.ts'
-import { sampleKeys } from '../admin/key-sample.ts'
+import { hasKeys } from '../admin/key-search.ts'
 import { grownTopicsAt } from '../admin/state.ts'
 import { cutsBefore } from '../model/growth.ts'
 import { addGrowCommand } from './grow.ts'
@@ -20,12 +20,12 @@ export const growthInCommand: CommandFeature = {
     return growths.map((growth) => ({ topic: growth.topic, members: { growth }, lines: growthInWords(growth) }))
   },
   async objectToNewPartitions(client, topic) {
-    const sample = () => usingCluster(client, VIEW_TIMEOUT_MS, (cluster) => sampleKeys(cluster, topic, null))
+    const sample = () => usingCluster(client, VIEW_TIMEOUT_MS, (cluster) => hasKeys(cluster, client, topic))
     const sampling = new Failures(topic, () => undefined, LEADERS_MS).retry(new AbortController().signal, sample)
     const harm = 'keys, which added partitions take out of order'
     const remedy = '`millrace topic grow` keeps their order, and --force gives it up'
     return sampling.then(
-      ({ keyCount }) => (keyCount > 0 ? [`${topic} has ${harm}: ${remedy}`] : []),
+      (isKeyed) => (isKeyed ? [`${topic} has ${harm}: ${remedy}`] : []),
       ({ message }) => [`${topic} cannot be read (${message}), and may have ${harm}: ${remedy}`],
     )
   },

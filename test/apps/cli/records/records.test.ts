@@ -413,3 +413,15 @@ test('a record is measured as the broker does: with its batch, and after its com
   await millrace('config set --topic tight compression.type=uncompressed')
   expect(await exitOf(5000, ' -z gzip')).toMatch(/^exit 1.*line 1: its 5070 bytes/)
 })
+
+test('`topic alter` finds keys far from the end, and needs no force without any', async () => {
+  const keyed = { input: ['k:v\n'] }
+  const bare = { input: ['v\n'.repeat(5000)] }
+  await millrace('produce early-keys -k :', keyed)
+  for (const topic of ['early-keys', 'middle-keys', 'no-keys']) await millrace(`produce ${topic}`, bare)
+  await millrace('produce middle-keys -k :', keyed)
+  await millrace('produce middle-keys', bare)
+  for (const topic of ['early-keys', 'middle-keys'])
+    expect((await millrace(`topic alter ${topic} --partitions 2`)).join()).toMatch(/^exit 1.*has keys/)
+  expect(await millrace('topic alter no-keys --partitions 2')).toContain('exit 0')
+})
