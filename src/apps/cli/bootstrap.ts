@@ -107,8 +107,8 @@ export function targetOf(
 function requireAgreement({ addresses }: Servers, store: ProfileStore): void {
   if (!store.hasChoice) return
   const { path } = store.current()!
-  const listed = serversOf(new Profile(path, () => undefined))?.addresses.map(formatAddress)
-  if (listed === undefined || addresses.some((address) => listed.includes(formatAddress(address)))) return
+  const listed = serversOf(new Profile(path, () => undefined))?.addresses.map(brokerOf)
+  if (listed === undefined || addresses.some((address) => listed.includes(brokerOf(address)))) return
   throw new Error(
     `MILLRACE_BOOTSTRAP names other brokers than the current profile, ${path}: ` +
       'unset the variable, or choose with --bootstrap or --profile',
@@ -144,8 +144,13 @@ function profileFor(servers: Servers, store: ProfileStore): Profile | null {
 }
 
 function lists(profile: Profile, { addresses }: Servers): boolean {
-  const listed = serversOf(profile)?.addresses.map(formatAddress) ?? []
-  return addresses.every((address) => listed.includes(formatAddress(address)))
+  const listed = serversOf(profile)?.addresses.map(brokerOf) ?? []
+  return addresses.every((address) => listed.includes(brokerOf(address)))
+}
+
+/** `localhost` and the two addresses that it stands for are one host. */
+function brokerOf({ host, port }: Address): string {
+  return formatAddress({ host: /^(127\.0\.0\.1|::1|localhost)$/i.test(host) ? 'localhost' : host, port })
 }
 
 function serversOf({ brokers }: Profile): Servers | undefined {

@@ -121,3 +121,12 @@ test('a protocol before an address is honoured or refused', () => {
   expect(() => chosen('SASL_SSL://c:3', undefined, {})).toThrow('needs a login')
   expect(() => parseServers('SSL://a:1,PLAINTEXT://b:2')).toThrow('It mixes SSL and PLAINTEXT.')
 })
+
+test('localhost and its addresses name the same broker of a profile', () => {
+  const profile = join(folder, 'local.properties')
+  writeFileSync(profile, 'bootstrap.servers=localhost:1\nsecurity.protocol=SSL\n')
+  const withVariable = (MILLRACE_BOOTSTRAP: string) =>
+    chosen(undefined, undefined, { MILLRACE_PROFILE: profile, MILLRACE_BOOTSTRAP })
+  expect(withVariable('127.0.0.1:1')).toBe('127.0.0.1 tls')
+  for (const other of ['127.0.0.1:2', '127.0.0.2:1']) expect(() => withVariable(other)).toThrow('other brokers')
+})
