@@ -34,6 +34,7 @@ import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
 import type { Member, MemberPartition } from './member.ts'
 import { commitAsMember, type OffsetToCommit } from './member-commits.ts'
+import { newerTopicsOf } from './newer-topics.ts'
 import { PartitionOrigins } from './partition-origins.ts'
 import type { DecodedRecord } from './partition-work.ts'
 import type { OffsetSpec } from './positions.ts'
@@ -315,6 +316,8 @@ export class GroupReading<Decoded extends DecodedRecord> {
       if (errorCode !== ErrorCode.GroupIdNotFound) throwIfError(errorCode)
       const committed = offsets.filter(({ offset }) => offset >= 0)
       this.#origins.learnEarlierCommits(committed, this.#options.isMatched ?? (() => false), coordinator.isMillrace)
+      for (const { topicId } of await newerTopicsOf(coordinator, this.groupId, this.#options.topics, committed))
+        this.#origins.learnNewTopic(topicId)
     })
     this.#needsEarlierCommits = false
   }

@@ -59,6 +59,11 @@ export class PartitionOrigins<Decoded extends DecodedRecord> {
     }
   }
 
+  /** All partitions of this topic count as added. */
+  learnNewTopic(topicId: string): void {
+    this.#initialPartitionCounts.delete(topicId)
+  }
+
   /** Remembers how far a partition has come that is being released, in case it returns. */
   rememberProgress(partition: AssignedPartition<Decoded>): void {
     const { name, topicId, committedOffset, resumePoint } = partition
