@@ -37,6 +37,9 @@ export interface AccumulatorOptions {
   readonly publish?: () => void
 }
 
+/** These may stamp further records of this turn with a time that they have read earlier in it. */
+const inTurn = new Set<Accumulator>()
+
 export class Accumulator {
   readonly options: AccumulatorOptions
   // This is an array because batches come and go all the time. A Set would keep allocating new tables, each referenced
@@ -54,7 +57,6 @@ export class Accumulator {
   #unsettledCount = 0
   #wallMs = 0
   #recordsUntilClock = 0
-  #isTurnEnding = false
   #isClosingAwaited = false
   #lingering: NodeJS.Timeout | undefined
   #roomWaiters: (() => void)[] = []
@@ -64,6 +66,11 @@ export class Accumulator {
   constructor(options: AccumulatorOptions) {
     this.options = options
     this.#writers = new Pool(() => new BatchWriter(), options.roomBytes / options.batchBytes / 4)
+  }
+
+  /** No later record of this thread gets a timestamp from before the call. */
+  static dropClockReadings(): void {
+    for (const each of inTurn) each.#recordsUntilClock = 0
   }
 
   /** Throws the error that has ended the appends. */
@@ -264,8 +271,8 @@ export class Accumulator {
   }
 
   #endTurnSoon(): void {
-    if (!this.#isTurnEnding) setImmediate(this.#endTurn)
-    this.#isTurnEnding = true
+    if (!inTurn.has(this)) setImmediate(this.#endTurn)
+    inTurn.add(this)
   }
 
   readonly #mayLeave = ({ target }: Batch): boolean => target.closedCount < this.options.inFlightMax
@@ -273,7 +280,7 @@ export class Accumulator {
 
   readonly #endTurn = (): void => {
     const { lingerMs } = this.options
-    this.#isTurnEnding = false
+    inTurn.delete(this)
     this.#recordsUntilClock = 0
     this.#closeIf(lingerMs === 0 ? this.#mayLeave : this.#isAwaited)
     if (lingerMs === 0 || this.#open.length === 0) return

@@ -43,7 +43,7 @@ afterAll(() => cluster.close())
 test('`group watch`, `consume --share` and `perf` go on with another broker', async () => {
   const start = (line: string) => following(line, cluster.addressOf(first))
   const watch = start('group watch readers --interval 0.1')
-  const worker = start('consume orders --share workers')
+  const worker = start('consume orders --share workers --no-dead-letters')
   const loads = [start('perf consume load --from end -t 600'), start('perf produce load --rate 50 -t 600')]
   await Promise.all([watch.sees('1 records behind'), worker.sees('before'), run('consume load --count 1')])
   await cluster.kill(first)

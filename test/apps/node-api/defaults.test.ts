@@ -173,6 +173,19 @@ describe.concurrent.each([
     expect(await configOf('contended', 'retention.ms')).toBe(forGood.status === 'fulfilled' ? '-1' : `${4 * WEEK_MS}`)
   })
 
+  test('a worker that begins at the end gets a job that follows its call within one turn', async ({ expect }) => {
+    const topic = await log.topic('prompt', { partitions: 1 })
+    const done: string[] = []
+    const earlier = topic.send({ value: 'before' })
+    const worker = log.work(
+      { group: 'prompt', topics: ['prompt'], from: 'end' },
+      ({ value }) => void done.push(`${value}`),
+    )
+    await Promise.all([earlier, topic.send({ value: 'after' })])
+    await expect.poll(() => done).toEqual(['after'])
+    await worker.close()
+  })
+
   test('compaction waits for the jobs of a key', async ({ expect }) => {
     const config = { 'cleanup.policy': 'compact', 'segment.ms': 1, 'min.cleanable.dirty.ratio': 0 }
     const [held, free] = await Promise.all(
