@@ -105,13 +105,13 @@ test('Kafka resumes a dead letter that was pending in millrace, and takes its hi
     ),
   ).toMatch('exit 0')
   await type('produce jobs', 'bad')
-  expect(await type('consume jobs --share g --reject --count 1')).toMatch('bad')
+  expect(await type('consume jobs --share g --reject --count 1 --no-dead-letters')).toMatch('bad')
   await expect.poll(() => type('status')).toMatch('the topic does not exist')
   await broker.stop()
   await startKafka(options)
   await type('topic create dead.jobs --config errors.deadletterqueue.group.enable=true')
   await type('produce jobs', 'good')
-  expect(await type('consume jobs --share g --count 1')).toMatch('good')
+  expect(await type('consume jobs --share g --count 1 --no-dead-letters --no-hold')).toMatch('good')
   await expect.poll(() => type('consume dead.jobs --from beginning --until-end')).toMatch('bad')
 })
 

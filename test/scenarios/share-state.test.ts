@@ -19,6 +19,7 @@ const SETTINGS = {
   'share.coordinator.cold.partition.snapshot.interval.ms': 100,
   'share.coordinator.state.topic.prune.interval.ms': 100,
 }
+const WHOLE = { fromOffset: -1, logEpoch: -1, logEpochEnd: -1 }
 const PARTITIONS = [0, 1, 2, 3]
 
 let broker: TestBroker
@@ -54,7 +55,7 @@ test('states survive the pruning of their log, and a restart', async () => {
   expect(found.coordinators).toMatchObject([{ errorCode: ErrorCode.None, nodeId: 1 }])
   const initialized = await client.request(initializeShareGroupStateApi, forAll({ stateEpoch: 2, startOffset: 0 }))
   expect(errorsOf(initialized)).toEqual([ErrorCode.None])
-  await client.request(readShareGroupStateApi, forAll({ leaderEpoch: 4, fromOffset: -1 }))
+  await client.request(readShareGroupStateApi, forAll({ leaderEpoch: 4, ...WHOLE }))
   const accepted = (offset: number) => ({
     firstOffset: offset,
     lastOffset: offset,
@@ -79,7 +80,7 @@ test('states survive the pruning of their log, and a restart', async () => {
   await broker.start(SETTINGS)
   client = await connect(broker)
   await retry(async () => expect(errorsOf(await write(30, 3))).toEqual([ErrorCode.FencedLeaderEpoch]))
-  const { results } = await client.request(readShareGroupStateApi, forAll({ leaderEpoch: 5, fromOffset: -1 }))
+  const { results } = await client.request(readShareGroupStateApi, forAll({ leaderEpoch: 5, ...WHOLE }))
   const stateBatches = [{ ...accepted(5), lastOffset: 24 }]
   expect(results[0]!.partitions).toMatchObject(
     PARTITIONS.map((partition) => ({ partition, errorCode: 0, stateEpoch: 2, startOffset: 3, stateBatches })),

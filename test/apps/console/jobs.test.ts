@@ -66,7 +66,7 @@ test('each job is in the list of its state, with its last error', async () => {
 test('without a worker, the pages have all unsettled jobs and no other', async () => {
   const topic = await log.topic('backlog', { partitions: 2 })
   for (const partition of upTo(2)) await fill(topic, 6, partition)
-  const member = { group: 'backlog', topics: ['backlog'], config: EARLIEST, concurrency: 12 }
+  const member = { group: 'backlog', topics: ['backlog'], deadLetterTopic: null, concurrency: 12 }
   const worker = log.work(member, (job) => job.offset % 3 === 0 && job.release({ delayMs: 600_000 }))
   await until(() => worker.stats().handled === 12)
   await worker.close()
@@ -146,7 +146,10 @@ test("a consumer's dead letters are listed with their cause, and one is returned
 test('a dead letter without a copy shows the job that it stands for', async () => {
   await fill(await log.topic('uncopied', { partitions: 1 }), 1)
   await log.topic('dlq.uncopied', { partitions: 1, config: { 'errors.deadletterqueue.group.enable': true } })
-  const config = { ...EARLIEST, 'errors.deadletterqueue.topic.name': 'dlq.uncopied' }
+  const config = {
+    'errors.deadletterqueue.topic.name': 'dlq.uncopied',
+    'errors.deadletterqueue.copy.record.enable': false,
+  }
   const worker = log.work({ group: 'uncopied', topics: ['uncopied'], config }, ({ reject }) => reject())
   await expect
     .poll(() => jobsOf('uncopied', 'dead').catch(() => []))

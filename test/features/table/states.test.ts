@@ -89,7 +89,7 @@ test('all tables agree on a topic that was emptied', async () => {
 })
 
 test('a topic that takes no put is read-only, until its configs allow puts', async () => {
-  await log.topic('plain')
+  await log.topic('plain', { config: { 'retention.ms': 604_800_000 } })
   const table = await log.table<number>('plain', { json: true })
   expect(table.status).toEqual({ state: 'read-only', reason: expect.stringContaining('retention deletes') })
   await log.admin.setConfig({ topic: 'plain' }, { 'cleanup.policy': 'compact' })

@@ -239,7 +239,7 @@ test('an error of reduce stays with its key, and skips no record', async () => {
 })
 
 test('a topic whose records may vanish takes no put, or is not reduced', async () => {
-  const expiring = await remote.topic('expiring', { partitions: 1 })
+  const expiring = await remote.topic('expiring', { partitions: 1, config: { 'retention.ms': 604_800_000 } })
   await expiring.send({ key: 'a', value: '1' })
   const table = await remote.table('expiring', { json: true })
   expect(table.get('a')?.value).toBe(1)

@@ -129,7 +129,9 @@ test('after the loss of all disks the same users log in, groups resume, and reco
   const decoding = `--decode --registry http://127.0.0.1:${ports[2]}`
   const booked = await carol(`consume payments --group books --count 2 ${decoding}`)
   await admin('produce jobs --partition 0', 'done\n')
-  expect(await carol('consume jobs --share workers --count 1')).toEqual(['done'])
+  // She has only the rights of Kafka's share consumer.
+  const work = 'consume jobs --share workers --no-dead-letters --no-hold --isolation-level read_uncommitted'
+  expect(await carol(`${work} --count 1`)).toEqual(['done'])
   for (const partition of [0, 1]) await admin(`produce jobs --partition ${partition}`, `waiting ${partition}\n`)
   await until(async () => `${await admin('status').catch(String)}`.includes(', 0 not yet'), 60_000)
   const before = await described()
@@ -157,7 +159,7 @@ test('after the loss of all disks the same users log in, groups resume, and reco
   expect([...booked, ...(await carol(`consume payments --group books --until-end ${decoding}`))].sort()).toEqual(
     payments,
   )
-  expect((await carol('consume jobs --share workers --count 2')).sort()).toEqual(['waiting 0', 'waiting 1'])
+  expect((await carol(`${work} --count 2`)).sort()).toEqual(['waiting 0', 'waiting 1'])
   await expect(carol('consume scratch --until-end')).rejects.toThrow('AUTHORIZATION')
   await expect(carol(`state export ${terminal.directory}/stolen.json`)).rejects.toThrow('AUTHORIZATION')
   await retry(() => admin('status'))

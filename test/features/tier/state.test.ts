@@ -90,7 +90,7 @@ test('dead letters keep the rights of the user who directed them, and do not get
   expect(await node.command(`state import ${file}`)).toMatch(/^exit 0/)
   expect(await node.command('config describe --group workers --all')).not.toContain('carol')
   await fill(node.client, 0, 10)
-  await node.command('consume events --share workers --count 1 --reject')
+  await node.command('consume events --share workers --count 1 --reject --no-dead-letters')
   await node.untilStatus("User:carol has set the group's dead-letter configs, and lacks Describe on events")
 })
 
