@@ -18,7 +18,7 @@ export class TopicConfigs implements Applicant {
   readonly #image: MetadataImage
   readonly #settings: Settings
   readonly #submit: EngineBroker['submit']
-  /** The topics that have come since the last call of `keepRecords`. */
+  /** The topics that have come or changed since the last call of `keepRecords`. */
   readonly #unchecked = new Set<string>()
   #keeping: Promise<unknown> = Promise.resolve()
 

@@ -47,7 +47,7 @@ test('consume takes exactly its count, and a released record comes again', async
   expect(await run('consume jobs --share workers --count 1')).toEqual(['exit 0', 'a'])
   expect(await run('consume jobs --share workers --count 1 --release')).toEqual(['exit 0', 'b'])
   expect(await run('consume jobs --share workers --count 1 --reject')).toEqual(['exit 0', 'b'])
-  await retry(async () => expect(await rowsOf('workers')).toEqual(['workers jobs 0 2 2 0 unknown 1 0']))
+  await retry(async () => expect(await rowsOf('workers')).toEqual(['workers jobs 0 2 2 0 unknown 1 1']))
   expect(words(await run('group list'))).toContain('workers Empty share share')
   expect((await run('group history workers')).join()).toContain('join')
 })
@@ -56,7 +56,7 @@ test('the console and the metrics show its lag', async () => {
   expect((await get<Page<GroupRow>>('groups?topic=jobs')).rows).toMatchObject([
     { group: 'workers', type: 'share', lag: 2 },
   ])
-  const records = { inFlight: 0, waiting: null, redeliveries: 1, deadLetters: 0 }
+  const records = { inFlight: 0, waiting: null, redeliveries: 1, deadLetters: 1 }
   expect(await get<GroupResponse>('group?group=workers')).toMatchObject({
     isShareGroup: true,
     lag: 2,
@@ -133,7 +133,7 @@ test('a member goes on when a node with leaders and coordinators is killed', asy
 
 test.each([
   ['jobs:0 --share workers', /the group assigns them/],
-  ['jobs --share workers --from beginning', /reset-offsets --share/],
+  ['jobs --share workers --from 3', /with --share, --from takes/],
   ['jobs --reject', /need --share/],
   ['jobs --share workers --group readers', /cannot be used with/],
 ])('consume %s is refused', async (line, message) => {

@@ -4,7 +4,10 @@ import type { Log } from '../../../src/apps/node-api/index.ts'
 import { until } from '../../kit/until.ts'
 import { fill } from './package.ts'
 
-export function testAdmin(logOf: () => Log, clientId: unknown = 'millrace'): void {
+export function testAdmin(
+  logOf: () => Log,
+  { clientId = 'millrace' as unknown, retentionMs = 604_800_000 } = {},
+): void {
   describe.concurrent('admin calls', () => {
     test('a topic is created, configured, grown, trimmed and deleted', async ({ expect }) => {
       const log = logOf()
@@ -19,7 +22,7 @@ export function testAdmin(logOf: () => Log, clientId: unknown = 'millrace'): voi
       await admin.deleteConfig({ topic }, ['retention.ms'])
       await expect
         .poll(() => admin.describeConfig({ topic }))
-        .toMatchObject({ 'segment.ms': '7200000', 'retention.ms': '604800000' })
+        .toMatchObject({ 'segment.ms': '7200000', 'retention.ms': `${retentionMs}` })
       await expect(admin.setConfig({ topic }, { 'segment.ms': 'soon' })).rejects.toThrow('segment.ms')
 
       expect(await admin.deleteRecords({ topic }, 2)).toEqual([{ topic, partition: 0, offset: 2 }])

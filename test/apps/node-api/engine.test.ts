@@ -9,7 +9,7 @@ import { testLog } from './suite.ts'
 const engine = await Engine.open({ memory: true, shards: 2, settings: QUICK_GROUPS })
 afterAll(() => engine.close())
 testLog(() => engine)
-testAdmin(() => engine, expect.stringMatching(/^millrace-engine-/))
+testAdmin(() => engine, { clientId: expect.stringMatching(/^millrace-engine-/), retentionMs: -1 })
 
 test('code for a cluster of three runs on the engine, also after its topic has got more partitions', async () => {
   const log: Log = engine

@@ -23,7 +23,7 @@ describe('on Apache Kafka', WITH_KAFKA, () => {
   testLog(() => log, { isKafka: true })
   testSteering(() => log, { isKafka: true })
   testHandlers(() => log, { isKafka: true })
-  testAdmin(() => log)
+  testAdmin(() => log, { retentionMs: -1 })
 
   test('a worker refuses a topic whose retention could delete its jobs, and begins at the first job', async () => {
     const topic = await log.topic('expiring', { partitions: 1, config: { 'retention.ms': 3_600_000 } })

@@ -74,27 +74,32 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       await second.close()
     })
 
-    test.skipIf(isKafka).for([
+    const restarts = [
       ['a named topic that was made again', false, true, ['new']],
       ["the successor of a pattern's only topic", true, true, ['new']],
       ['a topic whose offsets were deleted', true, false, []],
-    ] as const)('from the end, a restart on %s', async ([, isPattern, isReplaced, backlog], { expect }) => {
-      const { log, name, topic, member } = await fresh()
-      const options = { ...member, topics: [isPattern ? new RegExp(`^${name}(-new)?$`) : name], from: 'end' } as const
-      const first = log.consume(options, () => {})
-      await first.ready()
-      await topic.send({ value: 'old', timestamp: Date.now() - 1 })
-      await first.close()
-      await (isReplaced ? log.admin.deleteTopic(name) : log.admin.deleteOffsets(name, { topic: name }))
-      const next = await log.topic(isPattern && isReplaced ? `${name}-new` : name, { partitions: 1 })
-      await next.send({ value: 'new' })
-      const seen: string[] = []
-      const second = log.consume(options, ({ value }) => seen.push(`${value}`))
-      await second.ready()
-      await next.send({ value: 'last' })
-      await expect.poll(() => seen).toEqual([...backlog, 'last'])
-      await second.close()
-    })
+    ] as const
+    // Apache Kafka does not remember when a group has last run.
+    test.for(isKafka ? [] : restarts)(
+      'from the end, a restart on %s',
+      async ([, isPattern, isReplaced, backlog], { expect }) => {
+        const { log, name, topic, member } = await fresh()
+        const options = { ...member, topics: [isPattern ? new RegExp(`^${name}(-new)?$`) : name], from: 'end' } as const
+        const first = log.consume(options, () => {})
+        await first.ready()
+        await topic.send({ value: 'old', timestamp: Date.now() - 1 })
+        await first.close()
+        await (isReplaced ? log.admin.deleteTopic(name) : log.admin.deleteOffsets(name, { topic: name }))
+        const next = await log.topic(isPattern && isReplaced ? `${name}-new` : name, { partitions: 1 })
+        await next.send({ value: 'new' })
+        const seen: string[] = []
+        const second = log.consume(options, ({ value }) => seen.push(`${value}`))
+        await second.ready()
+        await next.send({ value: 'last' })
+        await expect.poll(() => seen).toEqual([...backlog, 'last'])
+        await second.close()
+      },
+    )
 
     test('from a time in the future, a consumer and tail begin at the first record that has it', async ({ expect }) => {
       const { log, topic, member } = await fresh()

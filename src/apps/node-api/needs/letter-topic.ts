@@ -6,6 +6,8 @@ import {
   type TopicLimits,
   USUAL_DEAD_LETTERS_PREFIX,
 } from '../../../base/config/groups/dead-letter-topics.ts'
+import { KAFKA_KEYS } from '../../../base/config/kafka-keys.ts'
+import { DAY_MS } from '../../../base/lib/units.ts'
 import { RefusedError } from '../../../client/client.ts'
 import { InvalidTopicError } from '../../../client/log/errors.ts'
 import { isTransient } from '../../../client/routing/retries.ts'
@@ -17,6 +19,7 @@ import { LETTER_BYTES_MAX, letterTopicNeeds, type Need } from './needs.ts'
 
 /** A pattern may match thousands of topics, and each takes a request. */
 const SOURCES_MAX = 100
+const USUAL_LIMITS = { retentionMs: 7 * DAY_MS, maxMessageBytes: Number(KAFKA_KEYS['message.max.bytes'].default) }
 /** With a prefix and a hash, the name still has room among the 249 characters of a topic's. */
 const NAME_LENGTH_MAX = 200
 
@@ -70,7 +73,9 @@ async function unchosenConfigsOf({ values }: FoundConfigs, sources: Topics, open
       .take(SOURCES_MAX)
       .map((topic) => opening.access.read({ topic })),
   )
-  const fitted = letterTopicConfigs(found.flatMap((each) => (each === undefined ? [] : limitsIn(each))))
+  const limits = found.flatMap((each) => (each === undefined ? [] : limitsIn(each)))
+  // The sources may have had Kafka's defaults then.
+  const fitted = [...letterTopicConfigs(limits), ...letterTopicConfigs([USUAL_LIMITS])]
   const kept = fitted.filter(({ name, value }) => values.get(name) === value).map(({ name }) => name)
   // A week may well be a choice, but such an odd size is none.
   return kept.includes('max.message.bytes') ? kept : []
