@@ -1,6 +1,7 @@
 // Gives a topic or a group what a call needs of it, or refuses the call before it has done any harm.
 //
-// Invariant: it sets only configs that nobody has set, and only adds to lists. So it weakens nothing of anybody else's.
+// Invariant: it sets only configs that nobody but millrace has set, and only adds to lists. So it weakens nothing of
+// anybody else's.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { CONFIG_APPEND, CONFIG_SET } from '../../../base/model/protocol-values.ts'
 import { type EngineError, InvalidTopicError, UnsupportedError } from '../../../client/log/errors.ts'
