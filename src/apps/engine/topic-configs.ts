@@ -58,9 +58,10 @@ export class TopicConfigs implements Applicant {
     if (this.#inheritsKafkasRetention('') || Number(this.#effective('', ENGINE_TOPIC.name).value) < 0) return
     const isKept = ({ name }: { name: string }) =>
       !isInternalTopic(name) && this.#image.configs.ofTopic(name)?.get(ENGINE_TOPIC.name) === ENGINE_TOPIC.value
-    const [first, ...others] = [...this.#image.topics.all()].filter(isKept)
-    if (first === undefined) return
-    const subject = others.length === 0 ? `${first.name} has` : `${first.name} and ${others.length} more topics have`
+    const kept = [...this.#image.topics.all()].filter(isKept)
+    if (kept.length === 0) return
+    const { name } = kept[0]!
+    const subject = kept.length === 1 ? `${name} has` : `${name} and ${kept.length - 1} more topics have`
     notify(`${subject} retention.ms=-1, which overrides the engine's retention: admin.deleteConfig removes it`)
   }
 

@@ -119,7 +119,7 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
         () => ({ ...reading.progress, unit: 'records' }),
         () => (group === undefined ? printAlone(printing, reading, chosen) : printInGroup(printing, reading, group)),
       )
-      // Whoever reads to the end takes the exit code for a sign that the output has everything.
+      // A script that exports a topic takes exit code 0 to mean that the output is complete.
       if (untilEnd && isCutShort)
         throw new InputError('the output is incomplete: the command was stopped before the end')
       if (untilEnd && reading.hasLoss)

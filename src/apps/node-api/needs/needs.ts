@@ -23,7 +23,7 @@ import type { NamedValue } from '../../../client/admin/configs.ts'
 
 export const SHARE_ISOLATION = 'share.isolation.level'
 
-/** What happens without a need, and how a program or a command line accepts that. */
+/** A risk names the harm of an unmet need, and the option and the flag that accept it. */
 export interface Risk {
   readonly harm: string
   readonly option: string

@@ -1,4 +1,4 @@
-// What only a partition's leader knows, and tells with its current end. All fields are float64. Pure.
+// A partition's leader sends these facts, which only it knows, with its current end. All fields are float64. Pure.
 //
 //   byte 0     the time by which the leader expires things, for clients that read no further than byte 40
 //   byte 8     start
