@@ -6,6 +6,7 @@
 
 import { compressedBatch } from '../../../base/compression/record-batches.ts'
 import { listOf } from '../../../base/config/config-value.ts'
+import { DAY_MS } from '../../../base/lib/units.ts'
 import { DELIVER_AT_HEADER } from '../../../base/model/acknowledge-type.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -25,7 +26,7 @@ export const PLACINGS = ['partition', ...KEY_HASHES] as const
 export type Placing = (typeof PLACINGS)[number]
 
 /** This is the default of Kafka's `retention.ms`. */
-const WEEK_MS = 604_800_000
+const WEEK_MS = 7 * DAY_MS
 
 /** No batch of one record takes more than this beside its fields, and no header more than the second. */
 const BATCH_OVERHEAD_BYTES = 128

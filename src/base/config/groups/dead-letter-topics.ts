@@ -27,7 +27,7 @@ type Configs = ReadonlyMap<string, string | null> | undefined
  */
 const LETTER_RETENTION_MS_MIN = 7 * DAY_MS
 /** A letter's own headers take less, with the longest names and the longest error. */
-export const LETTER_HEADERS_BYTES = 4 * KIB
+const LETTER_HEADERS_BYTES = 4 * KIB
 
 /** These limits of a topic matter to dead letters. */
 export interface TopicLimits {
