@@ -90,10 +90,13 @@ const KAFKA_DEFINITIONS = {
       'The log directories. A new partition goes to the one with the fewest partitions. The broker exits if the first one fails.',
   },
   'num.partitions': { documentation: 'The default number of partitions of a new topic.' },
-  'default.replication.factor': { documentation: 'The default replication factor of a new topic.' },
+  'default.replication.factor': {
+    documentation:
+      'The replication factor of a new topic that names none. If not set, a topic gets one replica for each broker, up to three, and those that it lacks when further brokers join.',
+  },
   'min.insync.replicas': {
     documentation:
-      'The minimum ISR size at which a partition accepts writes with acks=all. It is capped at the replication factor.',
+      'The minimum ISR size at which a partition accepts writes with acks=all. It is capped at the replication factor. If not set, it is 2 for a topic that gets three replicas or more.',
   },
   'replica.lag.time.max.ms': {
     documentation: 'A follower that has not caught up with its leader for this long is removed from the ISR.',

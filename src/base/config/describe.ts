@@ -6,6 +6,7 @@ import { changeableDefaults } from './changeable-defaults.ts'
 import type { SettingName } from './definitions.ts'
 import { DEFINITIONS } from './definitions.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
+import { DEFAULT_REPLICAS } from './protection/replication-defaults.ts'
 import { replicationRates } from './replication-rates.ts'
 import { REPLICA_COUNTS } from './resolve.ts'
 import type { Settings } from './settings.ts'
@@ -82,5 +83,8 @@ function describeDefined(settings: Settings): DescribedSetting[] {
 function valueInForce(settings: Settings, name: string): string | undefined {
   // These are two names of one setting, so whichever is set counts for both.
   if (name === 'node.id' || name === 'broker.id') return String(settings['node.id'])
+  // A tool may create its topics with this value. A sole controller may stay the only broker.
+  if (name === 'default.replication.factor' && settings.cluster?.isSoleController === false)
+    return settings.given[name] ?? `${DEFAULT_REPLICAS}`
   return RESOLVED.has(name) ? String(settings[name as SettingName]) : undefined
 }

@@ -4,6 +4,7 @@
 
 import { codecNamed } from '../model/codec.ts'
 import { NO_HASH_ID } from '../model/key-hashes.ts'
+import { MIN_INSYNC_REPLICAS } from '../model/protocol-values.ts'
 import { NO_TIERING, type TopicTiering } from '../model/tiering.ts'
 import { BALANCE_EXCLUDE } from './balance-definitions.ts'
 import type { Synonym, TopicConfig } from './config-value.ts'
@@ -22,6 +23,7 @@ import { CONFIG_FEATURES } from './features.ts'
 import { validateDeadLetterTopic } from './groups/dead-letter-topics.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { PROTECTED_CONFIG } from './protection/deletion-protection.ts'
+import { MIN_ISR_FALLBACK, MIN_ISR_FALLBACK_CONFIG } from './protection/replication-defaults.ts'
 import { canonicalText } from './values.ts'
 
 const LONG_MAX = '9223372036854775807'
@@ -209,6 +211,7 @@ const definitions: TopicConfig[] = [
     'false',
     null,
   )('Whether the balancer leaves the replicas of this topic where they are, even on a lost broker.'),
+  MIN_ISR_FALLBACK_CONFIG,
   topicConfig(
     'millrace.records.check',
     'STRING',
@@ -263,7 +266,9 @@ const definitions: TopicConfig[] = [
     '1',
     atLeast(1),
     'min.insync.replicas',
-  )('The minimum ISR size at which a partition accepts writes with acks=all. It is capped at the replication factor.'),
+  )(
+    'The minimum ISR size at which a partition accepts writes with acks=all. It is capped at the replication factor. A topic that gets three replicas or more has the default 2.',
+  ),
   topicConfig(
     'preallocate',
     'BOOLEAN',
@@ -372,7 +377,8 @@ export function effectiveTopicConfig(
     const set = server(synonym.name)
     if (set !== undefined) return { value: inTopicUnit(set, synonym, definition), source: 'server' }
   }
-  return { value: definition.default, source: 'default' }
+  const fallback = definition.name === MIN_INSYNC_REPLICAS ? own?.get(MIN_ISR_FALLBACK) : undefined
+  return { value: fallback ?? definition.default, source: 'default' }
 }
 
 function inTopicUnit(value: string, { factor }: Synonym, { name }: TopicConfig): string {

@@ -8,6 +8,7 @@ import type { PartitionRecord } from '../../base/wire/generated/metadata-records
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
 import { verdictsOf } from '../metadata/health/verdicts.ts'
+import type { MetadataImage } from '../metadata/image.ts'
 import type { ApiError } from './commands.ts'
 import type { DirectoryChoice } from './directory-choice.ts'
 import { isActiveBroker, isAvoided } from './partition-updates.ts'
@@ -21,6 +22,16 @@ export function isApiError(value: Assignment | ApiError | object): value is ApiE
   return 'code' in value
 }
 
+/** Returns the brokers that may get a new replica. A broker that is down is among them. */
+export function usableBrokers({ image }: ControllerState): BrokerImage[] {
+  return openBrokers(image).filter(({ id }) => avoidanceOf(image, id) !== 'leaving')
+}
+
+function openBrokers({ brokers }: MetadataImage): BrokerImage[] {
+  const isStopping = ({ fenced, inControlledShutdown }: BrokerImage) => inControlledShutdown && !fenced
+  return [...brokers.all()].filter((each) => !isStopping(each) && isOpen(each))
+}
+
 export function automaticAssignment(
   state: ControllerState,
   start: number,
@@ -28,16 +39,13 @@ export function automaticAssignment(
   replicationFactor: number,
 ): Assignment {
   const { image, hints } = state
-  const isStopping = ({ fenced, inControlledShutdown }: BrokerImage) => inControlledShutdown && !fenced
-  const registered = [...image.brokers.all()].filter((each) => !isStopping(each) && isOpen(each))
-  const usable = registered.filter(({ id }) => avoidanceOf(image, id) !== 'leaving')
-
+  const usable = usableBrokers(state)
   const isServed = usable.some((each) => !each.fenced)
   if (!isServed || usable.length < replicationFactor) {
     const why = isServed
       ? `The target replication factor of ${replicationFactor} cannot be reached because only ${usable.length} broker(s) are registered.`
       : 'All brokers are currently fenced.'
-    const leaving = registered.filter((each) => !usable.includes(each)).map(({ id }) => id)
+    const leaving = openBrokers(image).flatMap((each) => (usable.includes(each) ? [] : each.id))
     const besides =
       leaving.length === 0 ? '' : ` Brokers that are leaving the cluster do not count: ${leaving.join(', ')}.`
     return {

@@ -2,6 +2,7 @@
 
 import type { Acl, AclFilter } from '../../base/model/acl.ts'
 import type { Proof } from '../../base/model/caller.ts'
+import type { NotedDeletion } from '../../base/model/controller-calls.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
@@ -331,6 +332,7 @@ export interface Commands {
     command: { readonly topic: string; readonly partition: number; readonly wallMs: number }
     result: null
   }
+  'note-deletion': { command: NotedDeletion; result: null }
   'alter-client-quotas': {
     command: AlterClientQuotasRequest
     result: readonly { readonly entity: QuotaEntity; readonly error: ApiError | null }[]

@@ -37,7 +37,7 @@ import { MetadataSizes } from './limits/metadata-sizes.ts'
 import { readBack } from './limits/read-back.ts'
 import { UnstorableError } from './limits/unstorable-error.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
-import { noteLoss } from './note-loss.ts'
+import { noteDeletion, noteLoss } from './partition-notes.ts'
 import { allocateProducerIds } from './producer-ids.ts'
 import { alterReassignments } from './reassignments.ts'
 import { registerBroker, registerController, unregisterBroker, unregisterController } from './registration.ts'
@@ -95,6 +95,7 @@ const handlers: {
   'alter-scram-credentials': alterScramCredentials,
   'ensure-decoy-key': ensureDecoyKey,
   'note-loss': noteLoss,
+  'note-deletion': noteDeletion,
   'alter-client-quotas': alterClientQuotas,
   'create-token': createToken,
   'change-token-expiry': changeTokenExpiry,
@@ -110,6 +111,7 @@ export class Controller implements ControllerState {
   readonly judge: Judge
   readonly passes: ControllerState['passes'] = new Map()
   readonly hints: BalanceHints = { recovering: [], full: [], unfit: [], recalled: [], returnsLeaders: false }
+  readonly missingReplicas = { mayBeDue: true }
   readonly #epoch: number
   readonly #collisionKeys = new Map<string, string>()
   readonly #namesWithoutCase = new Map<string, string>()

@@ -1,7 +1,7 @@
 // Decides CreatePartitions: a topic only grows. One topic's error does not affect the others. Pure.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import { isListedAsInternal } from '../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import type { TopicImage } from '../metadata/topics.ts'
@@ -83,8 +83,8 @@ function grow(
       message: 'This server does not host this topic-partition.',
     }
   }
-  // Groups and transactional ids are hashed to these partitions, so their number must not change.
-  if (isInternalTopic(request.name)) {
+  // Groups and transactional ids are hashed to these partitions, and the registry needs exactly one.
+  if (isListedAsInternal(request.name)) {
     return { code: ErrorCode.InvalidTopicException, message: `The partitions of ${request.name} stay as they are.` }
   }
   const existing = topic.partitions.length

@@ -1,21 +1,25 @@
 // Decides CreateTopics: names, partition counts, assignments and configs. One topic's error does not affect the others.
 // Pure.
 
+import { DEFAULT_REPLICAS, MIN_ISR_FALLBACK } from '../../base/config/protection/replication-defaults.ts'
 import { validateTopicConfigs } from '../../base/config/topic-configs.ts'
 import { withoutCase } from '../../base/lib/letter-case.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { METADATA_TOPIC } from '../../base/model/ids.ts'
-import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import { isInternalTopic, isListedAsInternal } from '../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
+import { SHORT_TOPIC } from '../metadata/short-topics.ts'
 import {
   type Assignment,
   automaticAssignment,
   isApiError,
   newPartition,
+  usableBrokers,
   validateManualAssignment,
 } from './assignment.ts'
 import type { ApiError, CommandOf, CreatedTopic, NewTopic, ResultOf } from './commands.ts'
+import { minIsrFallbackFor } from './configs/min-isr-fallback.ts'
 import { protectionByDefault, validateProtecting } from './deletion-protection.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { clearedBy } from './eligible-replicas.ts'
@@ -84,7 +88,15 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
   const assignment = assignmentOf(state, topic, plan)
   if (isApiError(assignment)) return { name, error: assignment }
 
+  const replicationFactor = assignment[0]!.length
+  const fallback = minIsrFallbackFor(state, replicationFactor)
+  if (fallback === null) configs.delete(MIN_ISR_FALLBACK)
+  else configs.set(MIN_ISR_FALLBACK, fallback)
   plan.records.push({ type: 'TopicRecord', name, topicId })
+  if (isShort(state, topic, replicationFactor)) {
+    plan.records.push(SHORT_TOPIC.record({ topicId }, DEFAULT_REPLICAS))
+    state.missingReplicas.mayBeDue = true
+  }
   const configRecords = Array.from(configs, ([key, value]): MetadataRecord => {
     return { type: 'ConfigRecord', resourceType: RESOURCE_TOPIC, resourceName: name, name: key, value }
   })
@@ -113,7 +125,7 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
     error: null,
     topicId,
     partitionCount: assignment.length,
-    replicationFactor: assignment[0]!.length,
+    replicationFactor,
     configs: configs as ReadonlyMap<string, string>,
   }
 }
@@ -167,13 +179,25 @@ function assignmentOf(state: ControllerState, topic: NewTopic, plan: Plan): Assi
       message: 'Number of partitions was set to an invalid non-positive value.',
     }
   }
-  const { partitionCountDefault, replicationFactorDefault, partitionsPerCommandMax } = state.settings
+  const { partitionCountDefault, partitionsPerCommandMax } = state.settings
   const count = topic.partitionCount === DEFAULT ? partitionCountDefault : topic.partitionCount
-  const factor = topic.replicationFactor === DEFAULT ? replicationFactorDefault : topic.replicationFactor
+  const factor = chosenFactor(state, topic) ?? Math.min(DEFAULT_REPLICAS, Math.max(1, usableBrokers(state).length))
   if (plan.partitionCount + count > partitionsPerCommandMax) {
     return { code: ErrorCode.PolicyViolation, message: 'Excessively large number of partitions per request.' }
   }
   return automaticAssignment(state, plan.firstPosition + plan.partitionCount, count, factor)
+}
+
+/** Returns null if nobody has chosen a replication factor. The default of users' topics is not that of internal ones. */
+function chosenFactor({ settings }: ControllerState, { name, replicationFactor }: NewTopic): number | null {
+  if (replicationFactor !== DEFAULT) return replicationFactor
+  return isListedAsInternal(name) ? null : settings.replicationFactorDefault
+}
+
+/** No broker can join a lone node, so its topics lack nothing. */
+function isShort(state: ControllerState, topic: NewTopic, replicationFactor: number): boolean {
+  const isChosen = topic.assignments.length > 0 || chosenFactor(state, topic) !== null
+  return (state.settings.cluster ?? null) !== null && !isChosen && replicationFactor < DEFAULT_REPLICAS
 }
 
 function manualAssignment(state: ControllerState, topic: NewTopic): Assignment {

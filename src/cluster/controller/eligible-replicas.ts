@@ -4,6 +4,7 @@
 // Invariant: the controller never uses a higher `min.insync.replicas` than a leader does. Otherwise it would count a
 // replica as eligible while the leader commits without it.
 
+import { MIN_ISR_FALLBACK } from '../../base/config/protection/replication-defaults.ts'
 import { ELR_FEATURE } from '../../base/model/ids.ts'
 import { MIN_INSYNC_REPLICAS } from '../../base/model/protocol-values.ts'
 import type { ConfigRecord, MetadataRecord, PartitionChangeRecord } from '../../base/wire/generated/metadata-records.ts'
@@ -21,7 +22,7 @@ export function* clearedBy(state: ControllerState, records: Iterable<MetadataRec
   if (!isElrEnabled(state)) return
   const { topics } = state.image
   for (const record of records) {
-    if (record.type !== 'ConfigRecord' || record.name !== MIN_INSYNC_REPLICAS) continue
+    if (record.type !== 'ConfigRecord' || ![MIN_INSYNC_REPLICAS, MIN_ISR_FALLBACK].includes(record.name)) continue
     const topicName = record.resourceType === RESOURCE_TOPIC ? record.resourceName : ''
     yield { type: 'ClearElrRecord', topicName }
     for (const topic of topicName === '' ? topics.all() : [topics.byName(topicName)]) {
@@ -53,7 +54,7 @@ export function* commonInSyncMin({ image: { configs }, settings }: ControllerSta
   if (cluster === null) return
   const setting = { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, name: MIN_INSYNC_REPLICAS } as const
   const value =
-    configs.of(RESOURCE_BROKER, `${cluster.nodeId}`)?.get(MIN_INSYNC_REPLICAS) ?? `${cluster.inSyncMinDefault}`
+    configs.of(RESOURCE_BROKER, `${cluster.nodeId}`)?.get(MIN_INSYNC_REPLICAS) ?? `${cluster.inSyncMinDefault ?? 1}`
   if (Number(value) > 1 && !configs.of(RESOURCE_BROKER, '')?.has(MIN_INSYNC_REPLICAS)) {
     yield { ...setting, resourceName: '', value }
   }

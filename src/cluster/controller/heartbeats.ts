@@ -7,6 +7,7 @@ import { NO_MAJORITY } from '../../base/model/health/verdicts.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { verdictsOf } from '../metadata/health/verdicts.ts'
 import { decideLease } from './balance/leases.ts'
+import { addMissingReplicas } from './balance/missing-replicas.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
 import { enforce } from './health/enforcement.ts'
@@ -55,6 +56,7 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
     if (lease !== null && lease.records.length > 0) yield lease.records
     if (hearing.records.length > 0) yield* [hearing.records, PAUSE]
     yield* changesBy(state, request, before, after, lost)
+    if (after === 'serving') yield* addMissingReplicas(state)
     if (before !== 'serving' || after !== 'serving') return
     // The image must show a lease that has just ended, or that has just been granted.
     if (verdictsOf(state.image).byNode.size > 0) yield PAUSE
@@ -123,6 +125,7 @@ function* moveTo(state: ControllerState, brokerId: number, phase: Phase): Change
       yield* fence(state, brokerId)
       break
     case 'serving':
+      state.missingReplicas.mayBeDue = true
       yield [registrationChange(state, brokerId, { fenced: UNFENCE })]
       yield* updatePartitions(state, { returning: brokerId }, isLeaderless)
       break

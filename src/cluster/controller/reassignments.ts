@@ -7,11 +7,14 @@
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { moveNoteOf } from '../metadata/move-notes.ts'
+import { SHORT_TOPIC } from '../metadata/short-topics.ts'
 import { isReassigned, type PartitionImage, type TopicImage } from '../metadata/topics.ts'
 import { validateReplicas } from './assignment.ts'
 import { CancelledMoves } from './balance/cancelled-moves.ts'
 import type { ApiError, CommandOf, ResultOf } from './commands.ts'
+import { minIsrFallbackRecords } from './configs/min-isr-fallback.ts'
 import { DirectoryChoice } from './directory-choice.ts'
+import { clearedBy } from './eligible-replicas.ts'
 import { changePartition, type RequestedChange } from './partition-change.ts'
 import { circumstancesOf, onlineElection } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -60,10 +63,33 @@ export function alterReassignments(
         return { partition, error: reassign(name, partition, replicas, records) }
       }
       result.push({ name, partitions: partitions.map(reassignOne) })
+      if (records.length > 0) records.push(...afterChosenFactor(state, state.image.topics.byName(name)!, records))
       yield records
     }
   }
   return { records: changes(), result }
+}
+
+/**
+ * An operator who changes a topic's replication factor has chosen it, so the topic gets no missing replica afterwards.
+ * Its default minimum ISR follows the new factor.
+ */
+function afterChosenFactor(state: ControllerState, topic: TopicImage, records: readonly MetadataRecord[]) {
+  const factors = records.flatMap((record) => {
+    if (record.type !== 'PartitionChangeRecord' || record.replicas === null) return []
+    const { replicas, removingReplicas } = topic.partitions[record.partitionId]!
+    const from = replicas.length - removingReplicas.length
+    const to = record.replicas.length - (record.removingReplicas ?? removingReplicas).length
+    return from === to ? [] : { from, to }
+  })
+  const changed = factors.at(-1)
+  if (changed === undefined) return []
+  const fallback = minIsrFallbackRecords(state, topic.name, changed.from, changed.to)
+  return [
+    ...SHORT_TOPIC.changes(state.image, { topicId: topic.topicId }, null),
+    ...fallback,
+    ...clearedBy(state, fallback),
+  ]
 }
 
 /**

@@ -12,7 +12,8 @@ import type { MetadataSizes } from './limits/metadata-sizes.ts'
 
 export interface ControllerSettings {
   readonly partitionCountDefault: number
-  readonly replicationFactorDefault: number
+  /** It is null if the operator has set none. A topic then gets as many replicas as the brokers allow, up to three. */
+  readonly replicationFactorDefault: number | null
   readonly deleteTopicEnable: boolean
   /** This node's file system would give one directory to topics whose names differ only in letter case. */
   readonly ignoresCase?: boolean
@@ -104,8 +105,8 @@ export interface ClusterSettings {
   readonly balanceIntervalMs: number
   /** The interval between unclean elections for leaderless partitions, in topics that allow them. */
   readonly uncleanElectionIntervalMs: number
-  /** These defaults apply to a topic unless the metadata has other values. */
-  readonly inSyncMinDefault: number
+  /** These defaults apply to a topic unless the metadata has other values. Null means that the file has none. */
+  readonly inSyncMinDefault: number | null
   readonly isUncleanElectionDefault: boolean
 }
 
@@ -120,6 +121,8 @@ export interface ControllerState {
   /** By broker, this is the last pass that has enforced its verdicts. */
   readonly passes: Map<number, Pass>
   readonly hints: BalanceHints
+  /** See balance/missing-replicas.ts. */
+  readonly missingReplicas: { mayBeDue: boolean }
   readonly sizes: Pick<MetadataSizes, 'current'>
   readonly nextOffset: number
   /** Returns the existing topic whose name differs from this one at most in '.' and '_'. */

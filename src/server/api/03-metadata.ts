@@ -9,7 +9,7 @@
 
 import { OPERATIONS_OMITTED, Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import { isListedAsInternal } from '../../base/model/internal-topics.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import type { Codec } from '../../base/wire/codec.ts'
 import {
@@ -162,7 +162,7 @@ function describeTopic(
 }
 
 export function withoutPartitions(errorCode: ErrorCode, name: string | null, topicId: string): MetadataResponseTopic {
-  const isInternal = name !== null && isInternalTopic(name)
+  const isInternal = name !== null && isListedAsInternal(name)
   return { errorCode, name, topicId, isInternal, partitions: [], topicAuthorizedOperations: OPERATIONS_OMITTED }
 }
 
@@ -172,7 +172,7 @@ function found(topic: TopicView, request: MetadataRequest, context: ShardContext
     errorCode: ErrorCode.None,
     name: topic.name,
     topicId: topic.topicId,
-    isInternal: isInternalTopic(topic.name),
+    isInternal: isListedAsInternal(topic.name),
     image: topic,
     topicAuthorizedOperations: topicOperations(topic.name, request, context),
   }

@@ -3,7 +3,7 @@
 
 import { OPERATIONS_OMITTED, Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import { isListedAsInternal } from '../../base/model/internal-topics.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import {
   type Cursor,
@@ -102,7 +102,7 @@ function withoutPartitions(name: string, errorCode: ErrorCode): DescribedTopic {
     errorCode,
     name,
     topicId: ZERO_UUID,
-    isInternal: isInternalTopic(name),
+    isInternal: isListedAsInternal(name),
     partitions: [],
     topicAuthorizedOperations: OPERATIONS_OMITTED,
   }

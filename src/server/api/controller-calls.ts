@@ -2,7 +2,14 @@
 // controller.
 import { Operation } from '../../base/model/acl.ts'
 import type { ControllerCall, ControllerOutcome } from '../../base/model/controller-calls.ts'
-import { COMMIT_BARRIER, ENSURE_SECRET, LOG_OUT, NOTE_LOSS, type NotedLoss } from '../../base/model/controller-calls.ts'
+import {
+  COMMIT_BARRIER,
+  ENSURE_SECRET,
+  LOG_OUT,
+  NOTE_DELETION,
+  NOTE_LOSS,
+  type NotedLoss,
+} from '../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { refusalOf } from '../../cluster/controller/limits/unstorable-error.ts'
@@ -37,6 +44,8 @@ export const noteLoss: HandledByController<OwnContext, NotedLoss> = {
   serve: (loss, { submit }) => submit('note-loss', loss),
 }
 
+const noteDeletion = atController(NOTE_DELETION, (deletion, { submit }) => submit('note-deletion', deletion))
+
 /** The call is `{ method, argument }`, and the response a `ControllerOutcome`. */
 export function serveControllerCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
   return serveJsonCall(bytes, controllerCallsOf(context.features), (handler, argument) =>
@@ -49,6 +58,7 @@ export function controllerCallsOf(features: ControlContext['features']): Handled
     commitBarrier,
     ensureSecret,
     noteLoss,
+    noteDeletion,
     atController(LOG_OUT, serveLogOut),
     ...features.flatMap(({ controllerCalls = [] }) => controllerCalls),
   ]

@@ -1,7 +1,8 @@
 // Builds the contents of BrokerRegistration and ControllerRegistration requests.
+import { USES_MIN_ISR_FALLBACK } from '../../base/config/protection/replication-defaults.ts'
 import type { Settings } from '../../base/config/settings.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
-import { SECURITY_PROTOCOLS } from '../../base/model/protocol-values.ts'
+import { MIN_INSYNC_REPLICAS, SECURITY_PROTOCOLS } from '../../base/model/protocol-values.ts'
 import type { BrokerRegistrationRequest } from '../../base/wire/generated/62-broker-registration.ts'
 import { featureRanges } from '../../cluster/controller/feature-levels.ts'
 import type { LastRun } from '../../storage/shard-storage/recovery/last-run.ts'
@@ -19,7 +20,7 @@ export function registrationOf(
     ...run,
     brokerId: settings['node.id'],
     listeners: registeredListeners(settings, listeners),
-    features: featureRanges(),
+    features: [...featureRanges(), ...(MIN_INSYNC_REPLICAS in settings.given ? [] : [USES_MIN_ISR_FALLBACK])],
     rack: settings['broker.rack'],
     ...Object.assign({}, ...CONTROL_FEATURES.map(({ registrationTags }) => registrationTags)),
   }

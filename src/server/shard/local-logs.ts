@@ -137,6 +137,8 @@ export class LocalLogs {
       beginEpoch: (log) => this.storage.beginEpoch(log),
       onLed: options.onLed,
       claimTier: (log, lead) => this.tier().claim(log, lead),
+      deleteBefore: (log, offset) =>
+        this.starts.advance([{ log, offset }]).catch((error) => this.directory.onFailure(error)),
       policiesOf: options.policiesOf,
       onTiered: options.tier,
       onDamaged: (log) => this.upkeep.onDamaged(log),

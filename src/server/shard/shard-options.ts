@@ -3,6 +3,7 @@
 import type { TopicLimits } from '../../base/config/groups/dead-letter-topics.ts'
 import type { Arena, ArenaView } from '../../base/memory/arena.ts'
 import type { ConnectionUse } from '../../base/model/connection-use.ts'
+import type { NotedDeletion } from '../../base/model/controller-calls.ts'
 import type { DamageMark } from '../../base/model/damage.ts'
 import type { Native } from '../../base/native/contract.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'
@@ -92,6 +93,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   createDeadLetterTopic?: (name: string, source: TopicLimits) => Promise<number>
   /** Has the controller make the secret for the seals of dead letters. If omitted, none is sealed. */
   ensureSecret?: () => Promise<void>
+  /** Has the controller store a deletion that a replica has missed, and resolves to whether it has. Never rejects. */
+  noteDeletion?: (deletion: NotedDeletion) => Promise<boolean>
   /** Asks the node's schema registry. If omitted, topics with schema validation reject every batch. */
   areRegistered?: AreRegistered
   /** Returns the methods that a feature's service serves on the control thread. If omitted, there is no such thread. */

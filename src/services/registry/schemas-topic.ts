@@ -6,6 +6,7 @@ import { crc32c } from '../../base/lib/crc32c.ts'
 import { REGISTRY_CLIENT_ID } from '../../base/model/caller.ts'
 import { Codec } from '../../base/model/codec.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { SCHEMAS_TOPIC } from '../../base/model/internal-topics.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import type { MetadataResponse } from '../../base/wire/generated/03-metadata.ts'
 import { configsOf } from '../../client/admin/configs.ts'
@@ -18,7 +19,7 @@ import { NodeLink, type NodeRoute, PartitionLeader } from '../../client/routing/
 import { Code, refuse } from './state/errors.ts'
 import type { StoredRecord } from './state/records.ts'
 
-export const TOPIC = '_schemas'
+export const TOPIC = SCHEMAS_TOPIC
 const PARTITION = { topic: TOPIC, partition: 0 }
 const TIMEOUT_MS = 5000
 const FETCH_BYTES = 1 << 20

@@ -4,6 +4,8 @@
 // Owner: the shard. `LogManager` opens and closes logs, and passes the open ones here. The state itself is `Partition`.
 
 import { isMarkedDamaged } from '../../base/model/directory-ids.ts'
+import type { ImageView } from '../../cluster/metadata/image.ts'
+import { MISSED_DELETION } from '../../cluster/metadata/missed-deletions.ts'
 import { isReassigned, type PartitionImage } from '../../cluster/metadata/topics.ts'
 import type { OtherReplicas } from '../../cluster/replication/isr-tracker.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
@@ -22,6 +24,9 @@ export interface ReplicaRolesOptions {
   onLed: (log: PartitionLog) => void
   /** Calls `lead` once the log has all that its tier has, if the leader epoch is still the same. */
   claimTier: (log: PartitionLog, lead: () => void) => void
+  image: ImageView
+  /** Deletes the records before `offset`. Never rejects. */
+  deleteBefore: (log: PartitionLog, offset: number) => Promise<void>
 }
 
 export class ReplicaRoles {
@@ -60,7 +65,7 @@ export class ReplicaRoles {
     } else if (log.isTruncating) {
       if (!isSameEpoch) this.leadAfterTruncation(log)
     } else if (isSameEpoch) {
-      if (partition.isLeader || log.tier === null) this.updateIsr(log, image)
+      if (partition.isLeader) this.updateIsr(log, image)
     } else if (!this.awaitsTier(log, image)) this.#lead(log, image)
   }
 
@@ -94,6 +99,12 @@ export class ReplicaRoles {
   }
 
   #lead(log: PartitionLog, image: PartitionImage): void {
+    const startOffset = this.#startAfterMissedDeletion(log)
+    if (startOffset > log.logStartOffset) {
+      const deleted = log.whenStable().then(() => this.#options.deleteBefore(log, startOffset))
+      void this.#leadAfter(log, deleted)
+      return
+    }
     this.#options.beginEpoch(log)
     // The previous leader may be restarting. It will want the next records, although it has never fetched from here.
     if (image.replicas.length > 1) log.writes.onFollowerRead()
@@ -106,15 +117,24 @@ export class ReplicaRoles {
    * The log is being truncated, to an earlier leader's end or by a feature. Until then nobody may read the records that
    * are about to go.
    */
-  async leadAfterTruncation(log: PartitionLog): Promise<void> {
+  leadAfterTruncation(log: PartitionLog): Promise<void> {
+    return this.#leadAfter(log, log.whenStable())
+  }
+
+  async #leadAfter(log: PartitionLog, change: Promise<unknown>): Promise<void> {
     const { partition, identity } = log
     const { leaderEpoch } = partition
     partition.makeFollower()
-    await log.whenStable()
+    await change
     // Metadata may have changed meanwhile.
     if (log.isClosed || log.isTruncating || partition.isLeader || partition.leaderEpoch !== leaderEpoch) return
     const image = this.#options.routes.topicById(identity.topicId)!.image.partitions[identity.partition]!
     if (!this.awaitsTier(log, image)) this.#lead(log, image)
+  }
+
+  #startAfterMissedDeletion({ identity, leaderEpochs, endOffset }: PartitionLog): number {
+    const [leaderEpoch = -1, offset = 0] = MISSED_DELETION.get(this.#options.image, identity) ?? []
+    return Math.min(offset, leaderEpochs.endOf(leaderEpoch, endOffset)?.endOffset ?? endOffset)
   }
 
   #othersOf(image: PartitionImage): OtherReplicas {

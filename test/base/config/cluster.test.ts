@@ -125,16 +125,15 @@ test.each([
   expect(kindOf(own, named, true)).toBe(kind === 'one of several' ? kind : 'a single node')
 })
 
-test.each([
-  [1, 1, '1'],
-  [2, 2, '2'],
-  [5, 3, '2'],
-])('with %i brokers a sole controller gives internal topics %i replicas', (brokerCount, replicationFactor, value) => {
-  const { settings } = load(...BOTH, 'controller.quorum.voters=1@127.0.0.1:9093')
-  const topics = internalTopics(settings, () => brokerCount)
-  expect(topics.get('__consumer_offsets')).toMatchObject({ replicationFactor })
-  expect(topics.get('__transaction_state')).toMatchObject({ replicationFactor })
-  expect(topics.get('__transaction_state')!.configs).toContainEqual({ name: 'min.insync.replicas', value })
+test('a sole controller leaves the replicas of internal topics to the controller, unless they are set', () => {
+  const transactionsOf = (...overrides: string[]) => {
+    const { settings } = load(...BOTH, 'controller.quorum.voters=1@127.0.0.1:9093', ...overrides)
+    const { replicationFactor, configs } = internalTopics(settings).get('__transaction_state')!
+    return [replicationFactor, configs.find(({ name }) => name === 'min.insync.replicas')?.value]
+  }
+  expect(transactionsOf()).toEqual([-1, undefined])
+  expect(transactionsOf('transaction.state.log.min.isr=1')).toEqual([-1, '1'])
+  expect(transactionsOf('transaction.state.log.replication.factor=3')).toEqual([3, '2'])
 })
 
 test('a broker in another process can only be a cluster of its own', () => {

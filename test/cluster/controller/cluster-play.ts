@@ -39,7 +39,16 @@ const FEATURES = {
   'streams.version': 1,
 }
 
+interface PlayOptions {
+  elr: boolean
+  rules: FeatureRules[]
+  limits: MetadataLimits
+  replicationFactorDefault: number | null
+}
+
 export class ClusterPlay {
+  /** A change takes effect with the next controller. */
+  replicationFactorDefault: number | null
   nowMs = 0
   controller: Controller
   readonly committed = new MetadataImage()
@@ -51,8 +60,10 @@ export class ClusterPlay {
     elr = false,
     rules = [],
     limits,
+    replicationFactorDefault = 1,
     ...settings
-  }: Partial<ClusterSettings> & { elr?: boolean; rules?: FeatureRules[]; limits?: MetadataLimits } = {}) {
+  }: Partial<ClusterSettings & PlayOptions> = {}) {
+    this.replicationFactorDefault = replicationFactorDefault
     this.#rules = rules
     this.#limits = limits
     this.#cluster = { ...cluster, ...settings }
@@ -76,7 +87,7 @@ export class ClusterPlay {
   #newController(): Controller {
     const settings = {
       partitionCountDefault: 1,
-      replicationFactorDefault: 1,
+      replicationFactorDefault: this.replicationFactorDefault,
       deleteTopicEnable: true,
       partitionsPerCommandMax: 10_000,
       kraftVersion: 1,

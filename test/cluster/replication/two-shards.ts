@@ -90,6 +90,7 @@ export class TwoShards {
             onLateFollower: () => undefined,
             onFetchFailure: () => undefined,
             markDamaged: () => undefined,
+            noteDeletion: async () => true,
             handleRequest: unused,
             createTopics: unused,
             confirmMetadata: unused,

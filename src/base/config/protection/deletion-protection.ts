@@ -1,5 +1,7 @@
-// Defines the topic config that protects a topic from deletion. Pure data. The rules are in
+// Defines the topic config that protects a topic from deletion. Pure. The rules are in
 // cluster/controller/deletion-protection.ts.
+
+import { SCHEMAS_TOPIC } from '../../model/internal-topics.ts'
 
 export const PROTECTED = 'millrace.deletion.protected'
 /** This broker setting is no synonym: a topic gets it when it is created, so that no later change unprotects it. */
@@ -11,8 +13,14 @@ export const PROTECTED_CONFIG = {
   default: 'false',
   rule: null,
   synonyms: [],
-  documentation: 'Whether every deletion of the topic is refused. Retention and DeleteRecords still remove records.',
+  documentation:
+    'Whether every deletion of the topic is refused. Retention and DeleteRecords still remove records. For `_schemas` the default is true.',
 } as const
+
+/** Without its schemas, no record that has one can be read, and the registry would give their ids again. */
+export function withDefaultProtection(topic: string, configs: ReadonlyMap<string, string> | undefined) {
+  return topic === SCHEMAS_TOPIC ? new Map([[PROTECTED, 'true'], ...(configs ?? [])]) : configs
+}
 
 export function protectedMessage(topic: string): string {
   return `The topic ${topic} has ${PROTECTED}=true. To delete it, set that config to false first.`

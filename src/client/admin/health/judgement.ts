@@ -3,6 +3,7 @@
 // Invariant: a cluster is healthy only if everything about its nodes and partitions is known. A rolling upgrade stops
 // the next node on this verdict.
 
+import { DEFAULT_REPLICAS } from '../../../base/config/protection/replication-defaults.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { nameOf } from '../../partitions.ts'
 import type { Unknown } from '../../routing/brokers.ts'
@@ -20,6 +21,7 @@ import { DENIED, type StuckTransaction } from './transactions.ts'
 import { summaryOf, unhealthyTopics } from './unhealthy-partitions.ts'
 
 const TRANSACTIONS_NAMED_MAX = 10
+const TOPICS_NAMED_MAX = 50
 /** A live observer fetches several times within this. */
 export const OBSERVER_SILENT_MS_MAX = 2000
 /** A user who only monitors should not need to read records, so this is advice and no problem. */
@@ -71,6 +73,7 @@ export function judge(survey: Survey): Status {
     ...findings.flatMap((each) => each.problems ?? []),
   ]
   const advice = [
+    ...singleCopyAdvice(topics, brokers),
     ...metadataAdvice(brokers),
     ...unservedFileAdvice(brokers),
     ...brokers.flatMap(vacatedDiskAdvice),
@@ -100,6 +103,21 @@ export function judge(survey: Survey): Status {
     ...(verdicts.length > 0 && { verdicts }),
     ...Object.assign({}, ...findings.map(({ members }) => members)),
   }
+}
+
+/** It is advice and no problem, because the operator may have asked for one copy, and a rolling restart must go on. */
+function singleCopyAdvice(topics: readonly MetadataResponseTopic[], brokers: readonly SurveyedBroker[]): string[] {
+  const names = topics.flatMap(({ name, partitions }) =>
+    partitions.some(({ replicaNodes }) => replicaNodes.length === 1) ? name! : [],
+  )
+  if (brokers.length < 2 || names.length === 0) return []
+  const left = names.length - TOPICS_NAMED_MAX
+  const named = names.toSorted().slice(0, TOPICS_NAMED_MAX).join(', ') + (left > 0 ? `, and ${left} more` : '')
+  const factor = Math.min(DEFAULT_REPLICAS, brokers.length)
+  const command = `millrace cluster spread --replication-factor ${factor}`
+  return [
+    `these topics have one copy, which is lost with its node: ${named}. To give all topics ${factor} replicas: ${command}`,
+  ]
 }
 
 function vacatedDiskAdvice({ node, facts }: SurveyedBroker): string[] {

@@ -7,7 +7,7 @@ import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { ApiError, CommandOf, ConfigChange, ConfigChanges, ResultOf } from '../commands.ts'
-import { validateProtecting } from '../deletion-protection.ts'
+import { validateProtecting, validateSchemasTopic } from '../deletion-protection.ts'
 import { clearedBy } from '../eligible-replicas.ts'
 import { Room } from '../limits/room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
@@ -43,6 +43,7 @@ function alter(
     validateName(name) ??
     validateConfigs(before, after) ??
     validateInternalTopic(name, after) ??
+    validateSchemasTopic(name, before, after) ??
     refusalBy(state, (rules) => rules.validateConfigs?.(state.image, name, after)) ??
     validateExistence(state, name)
   if (error !== null) return error

@@ -87,7 +87,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     newUuid: () => randomUuid((count) => env.random.bytes(count)),
     producerIds: new ProducerIdPool(allocateProducerIds, (id) => isRetiredProducerId(id, plane.image.nextProducerId)),
     brokerConfigs: describeSettings(settings),
-    internalTopics: internalTopics(settings, () => plane.image.brokers.count),
+    internalTopics: internalTopics(settings),
     quorum: () => plane.quorum.describe(),
     quorumName: { clusterId, listenerName: settings['controller.listener.names'][0] ?? '' },
     changeVoters: async (request) => errorIn((await plane.quorum.handle(request)) as ChangeVotersResponse),

@@ -12,6 +12,7 @@ import { LIMITS } from '../../../base/config/limits.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { changeItem } from '../../../base/model/audited-change.ts'
 import type { Caller } from '../../../base/model/caller.ts'
+import { NOTE_DELETION, type NotedDeletion } from '../../../base/model/controller-calls.ts'
 import type { LossAcceptance } from '../../../base/model/damage.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
@@ -166,6 +167,12 @@ export class ControlRequests {
         return log.write('warn', () => ({ topic, partition, err: error }), message)
       }
     }
+  }
+
+  /** Resolves to whether a controller has taken the call. One that does not know it can do no more. Never rejects. */
+  async noteDeletion(deletion: NotedDeletion): Promise<boolean> {
+    const outcome = await this.#options.forwarding?.call(NOTE_DELETION, deletion).catch(() => null)
+    return outcome !== null && outcome?.error === undefined
   }
 
   /** Resolves to whether this thread is proven to have all metadata that was committed before. Never rejects. */

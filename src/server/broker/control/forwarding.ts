@@ -17,6 +17,7 @@ import {
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../../base/model/ids.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
+import { BROKER_DEFAULT } from '../../../base/model/protocol-values.ts'
 import { requestBody, responseOf } from '../../../base/wire/bodies.ts'
 import {
   type CreateTopicsRequest,
@@ -166,7 +167,8 @@ export class Forwarding {
     return {
       name,
       numPartitions: internal?.partitionCount ?? settings['num.partitions'],
-      replicationFactor: internal?.replicationFactor ?? settings['default.replication.factor'],
+      replicationFactor:
+        internal?.replicationFactor ?? Number(settings.given['default.replication.factor'] ?? BROKER_DEFAULT),
       assignments: [],
       // Apache Kafka's controllers reject configs that they do not know.
       configs: (internal?.configs ?? []).filter((config) => !config.name.startsWith('millrace.')),

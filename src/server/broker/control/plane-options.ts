@@ -75,9 +75,11 @@ function controllerSettings(
   incarnationId?: Uuid,
 ): ControlPlaneOptions['settings'] {
   const { cluster } = settings
+  const ifGiven = (key: 'default.replication.factor' | 'min.insync.replicas') =>
+    settings.given[key] === undefined ? null : settings[key]
   return {
     partitionCountDefault: settings['num.partitions'],
-    replicationFactorDefault: settings['default.replication.factor'],
+    replicationFactorDefault: ifGiven('default.replication.factor'),
     deleteTopicEnable: settings['delete.topic.enable'],
     protectsNewTopics: settings['millrace.deletion.protected.default'],
     partitionsPerCommandMax: PARTITIONS_PER_COMMAND_MAX,
@@ -100,7 +102,7 @@ function controllerSettings(
               ? settings['leader.imbalance.check.interval.seconds'] * 1000
               : Number.POSITIVE_INFINITY,
             uncleanElectionIntervalMs: settings['unclean.leader.election.interval.ms'],
-            inSyncMinDefault: settings['min.insync.replicas'],
+            inSyncMinDefault: ifGiven('min.insync.replicas'),
             isUncleanElectionDefault: settings.given['unclean.leader.election.enable'] === 'true',
           },
   }

@@ -166,10 +166,7 @@ export class RegistryThread implements Service {
         return pauseMs
       },
       newTopic: () => {
-        const { partitionCount, replicationFactor, configs } = schemasTopic(
-          settings,
-          [...this.#node!.plane.image.brokers.all()].length,
-        )
+        const { partitionCount, replicationFactor, configs } = schemasTopic(settings)
         return { partitions: partitionCount, replicationFactor, config: configs }
       },
       log: (level, message) => clientLog.write(level, () => ({ component: 'schema-registry' }), message),

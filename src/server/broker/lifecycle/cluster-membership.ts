@@ -95,7 +95,7 @@ export class ClusterMembership implements Membership {
       clock: env.clock,
       channel: this.#channel,
       settings,
-      internalTopics: internalTopics(settings, () => this.#image?.brokers.count ?? 1),
+      internalTopics: internalTopics(settings),
       brokerEpoch: () => this.#brokerEpoch(),
     })
   }

@@ -9,6 +9,7 @@ import type { MessagePort } from 'node:worker_threads'
 import type { TopicLimits } from '../../../base/config/groups/dead-letter-topics.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { DiskError } from '../../../base/lib/env.ts'
+import type { NotedDeletion } from '../../../base/model/controller-calls.ts'
 import type { DamageMark, DamageReport, LossAcceptance, LossRefusal } from '../../../base/model/damage.ts'
 import type { StrandedPartition } from '../../../base/model/health/links.ts'
 import type { Traffic } from '../../../base/model/private-calls.ts'
@@ -162,6 +163,7 @@ export interface ControlApi extends ControlThreadRequests {
   takeProducerId(): Promise<number>
   createDeadLetterTopic(name: string, source: TopicLimits): Promise<number>
   ensureSecret(): Promise<void>
+  noteDeletion(deletion: NotedDeletion): Promise<boolean>
   /** Only the shards of a node with a schema registry call it. */
   areRegistered: AreRegistered
   /** Rejects if the feature's method does. */

@@ -31,7 +31,7 @@ import type { Replication } from '../replica/replication.ts'
 import type { ShardCore } from '../shard-core.ts'
 
 export interface PartitionReadsOptions
-  extends Pick<ShardCore, 'image' | 'routes' | 'tables' | 'counters' | 'onReadFailure'> {
+  extends Pick<ShardCore, 'nodeId' | 'image' | 'routes' | 'tables' | 'counters' | 'onReadFailure'> {
   replication: Replication | null
   reader: Pick<LogReader, 'isInMemory' | 'readMemory' | 'readFile' | 'readOpenFile'>
   tier: () => Tier
@@ -186,10 +186,12 @@ export class PartitionReads {
     const epochError = log.partition.checkLeaderEpoch(currentLeaderEpoch, mustLead)
     if (epochError !== ErrorCode.None) return epochError
     // A follower may lack records that its leader has. Only the leader returns OFFSET_OUT_OF_RANGE, which makes a
-    // client reset its offset.
-    if (!log.partition.isLeader && log.checkReadable(fetchOffset) !== ErrorCode.None)
-      return ErrorCode.NotLeaderOrFollower
-    const { replication, image } = this.#options
+    // client reset its offset. A replica that is elected and does not lead yet has records that are about to go.
+    const { replication, image, nodeId } = this.#options
+    if (!log.partition.isLeader) {
+      const isElected = route.topic.image.partitions[route.partition]!.leader === nodeId
+      if (isElected || log.checkReadable(fetchOffset) !== ErrorCode.None) return ErrorCode.NotLeaderOrFollower
+    }
     const replicaError =
       replicaId < 0 ? ErrorCode.None : validateReplica(route.topic.image.partitions[route.partition]!, fetch)
     if (replicaError !== ErrorCode.None) return replicaError

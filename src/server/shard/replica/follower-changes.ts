@@ -109,8 +109,8 @@ export class FollowerChanges {
 
   /**
    * Truncates the log fully to the base offset of the batch in which its start lies, and appends from that batch on.
-   * The leader would not send the batches again, so their bytes are held meanwhile. See `FollowerAppends.append` for
-   * the parameters.
+   * The log then starts where it did, because the batch's earlier records are deleted. The leader would not send the
+   * batches again, so their bytes are held meanwhile. See `FollowerAppends.append` for the parameters.
    */
   truncateFullyAndAppend(
     log: PartitionLog,
@@ -119,7 +119,8 @@ export class FollowerChanges {
     block: number,
     highWatermark: number,
   ): Promise<void> {
-    const { arena, truncations, followerAppends } = this.#options
+    const { arena, truncations, followerAppends, starts } = this.#options
+    const { logStartOffset } = log
     const baseOffset = batchBaseOffset(arena.view, offset)
     const { leaderEpoch } = log.partition
     arena.hold(block)
@@ -130,6 +131,8 @@ export class FollowerChanges {
         log.markLate()
         // The full truncation has reset the high watermark, and the leader does not send the same one twice.
         log.partition.onLeaderHighWatermark(highWatermark)
+        if (logStartOffset > log.logStartOffset && logStartOffset <= log.endOffset)
+          await starts.advance([{ log, offset: logStartOffset }])
       }
     }).finally(() => arena.release(block))
   }

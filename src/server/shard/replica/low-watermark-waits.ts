@@ -1,15 +1,20 @@
 // Makes DeleteRecords wait for the low watermark (KIP-107): until the other replicas have deleted the records too. One
-// that still had them could bring them back as the next leader. Replicas on brokers that are down are not waited for.
+// that still had them could bring them back as the next leader. A replica on a broker that is down is not waited for:
+// the deletion is stored in the metadata instead, where that replica finds it before it leads.
 //
 // Owner: the shard. A follower sends its log start offset with each fetch. That is used only while a request waits.
 
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'
+import type { NotedDeletion } from '../../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { DeletionResult } from '../../api/owner-calls.ts'
+
+const NOTE_RETRY_MS = 200
 
 export interface LowWatermarkWaitsOptions {
   clock: Clock
@@ -17,6 +22,8 @@ export interface LowWatermarkWaitsOptions {
   nodeId: number
   /** Schedules a tick. */
   wake: () => void
+  /** See `ShardOptions`. */
+  noteDeletion: ((deletion: NotedDeletion) => Promise<boolean>) | undefined
 }
 
 export class LowWatermarkWaits {
@@ -28,16 +35,17 @@ export class LowWatermarkWaits {
     this.#options = options
   }
 
-  /** Resolves to the low watermark once no live replica has a record before `offset`, or to an error. */
+  /** Resolves to the low watermark once no replica can bring a record before `offset` back, or to an error. */
   deleted(log: PartitionLog, offset: number, timeoutMs: number): Promise<DeletionResult> {
     const { clock, wake } = this.#options
-    const replicas = this.#othersAlive(log)
+    const replicas = this.#othersOf(log)
     if (replicas.length === 0) return Promise.resolve({ error: ErrorCode.None, logStartOffset: log.logStartOffset })
     return new Promise((resolve) => {
       const wait = new DeletionWait(log, offset, new Set(replicas), resolve)
       wait.deadlineMs = clock.nowMs() + timeoutMs
       this.#waits.add(wait)
       this.#deadlines.add(wait)
+      this.#settle(wait)
       log.waits.wakeFollowers()
       wake()
     })
@@ -49,18 +57,16 @@ export class LowWatermarkWaits {
     for (const wait of this.#waits) {
       if (wait.log !== log || logStartOffset < wait.offset || !wait.missing.delete(replica)) continue
       wait.lowWatermark = Math.min(wait.lowWatermark, logStartOffset)
-      if (wait.missing.size === 0) this.#end(wait, ErrorCode.None)
+      this.#settle(wait)
     }
   }
 
   /** Another replica may lead, or a broker may be down. */
   onMetadataApplied(): void {
     for (const wait of this.#waits) {
-      const { log, missing } = wait
-      const alive = this.#othersAlive(log)
-      for (const replica of missing) if (!alive.includes(replica)) missing.delete(replica)
-      const error = log.partition.checkLeaderEpoch(-1)
-      if (error !== ErrorCode.None || missing.size === 0) this.#end(wait, error)
+      const error = wait.log.partition.checkLeaderEpoch(-1)
+      if (error === ErrorCode.None) this.#settle(wait)
+      else this.#end(wait, error)
     }
   }
 
@@ -76,18 +82,38 @@ export class LowWatermarkWaits {
     return this.#deadlines.nextMs()
   }
 
+  /** Ends the wait if only replicas on brokers that are down still have the records. */
+  #settle(wait: DeletionWait): void {
+    const missing = this.#othersOf(wait.log).filter((id) => wait.missing.has(id))
+    if (missing.length === 0) this.#end(wait, ErrorCode.None)
+    else if (!wait.isNoting && !missing.some((id) => this.#options.image.brokers.isAlive(id))) void this.#note(wait)
+  }
+
+  async #note(wait: DeletionWait): Promise<void> {
+    const { noteDeletion, clock } = this.#options
+    const { identity, partition: state, logStartOffset: offset } = wait.log
+    const { topic, topicId, partition } = identity
+    const deletion = { topicId, partition, leaderEpoch: state.leaderEpoch, offset }
+    wait.isNoting = true
+    // A coordinator deletes only records that later ones supersede, and these may return.
+    if (noteDeletion !== undefined && !isInternalTopic(topic)) {
+      while (this.#waits.has(wait) && !(await noteDeletion(deletion))) await clock.sleep(NOTE_RETRY_MS)
+    }
+    this.#end(wait, ErrorCode.None)
+  }
+
   #end(wait: DeletionWait, error: ErrorCode): void {
-    this.#waits.delete(wait)
+    if (!this.#waits.delete(wait)) return
     this.#deadlines.remove(wait)
     const logStartOffset = error === ErrorCode.None ? Math.min(wait.lowWatermark, wait.log.logStartOffset) : -1
     wait.resolve({ error, logStartOffset })
   }
 
-  #othersAlive({ identity }: PartitionLog): readonly number[] {
+  #othersOf({ identity }: PartitionLog): readonly number[] {
     const { image, nodeId } = this.#options
     const replicas = partitionOf(image.topics.byId(identity.topicId), identity.partition)?.replicas
     if (replicas === undefined) return []
-    return replicas.filter((id) => id !== nodeId && image.brokers.isAlive(id))
+    return replicas.filter((id) => id !== nodeId)
   }
 }
 
@@ -98,6 +124,7 @@ class DeletionWait implements Timed {
   readonly missing: Set<number>
   readonly resolve: (result: DeletionResult) => void
   lowWatermark = Number.POSITIVE_INFINITY
+  isNoting = false
   deadlineMs = 0
   heapIndex = -1
 

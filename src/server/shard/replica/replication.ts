@@ -25,7 +25,7 @@ const PROBE_LIMITS = { timeoutMs: 5000, idleMsMax: 1000 }
 
 type ReplicationHooks = Pick<
   ShardOptions,
-  'alterIsr' | 'onSlowBroker' | 'markDamaged' | 'onLateFollower' | 'onFetchFailure'
+  'alterIsr' | 'onSlowBroker' | 'markDamaged' | 'onLateFollower' | 'onFetchFailure' | 'noteDeletion'
 >
 
 const ignore = () => undefined
@@ -78,7 +78,7 @@ export function assembleReplication(
     peers,
     slowReplicas: new SlowReplicas({ ...core, peers, throttles, brokenLinks, onSlowBroker }),
     fences: new DamageFences({ ...core, markDamaged }),
-    lowWatermarkWaits: new LowWatermarkWaits({ ...core, wake: core.wakeAgain }),
+    lowWatermarkWaits: new LowWatermarkWaits({ ...core, wake: core.wakeAgain, noteDeletion: hooks.noteDeletion }),
     /** Null without connections to other brokers. */
     followers:
       links === undefined
