@@ -78,16 +78,18 @@ const terminal: Terminal = {
 }
 addCommands(command, terminal, fileURLToPath(threadProgram('apps/cli/millrace')))
 
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  progress?.clear()
-  reportOutputError(error)
-  if (stopCommand === null) process.exit(error.code === 'EPIPE' ? 0 : 1)
-  stopCommand(true)
-})
+process.stdout.on('error', onOutputError)
 
 await command.parseAsync()
 // An interrupted command does not wait for a reader that has stopped reading.
 if (isInterrupted && process.stdout.writableLength > 0) process.exit()
+
+function onOutputError(error: NodeJS.ErrnoException): void {
+  progress?.clear()
+  reportOutputError(error)
+  if (stopCommand === null) process.exit(error.code === 'EPIPE' ? 0 : 1)
+  stopCommand(true)
+}
 
 /** The end of the input is an empty answer. */
 async function ask(prompt: string): Promise<string> {
@@ -114,6 +116,9 @@ async function runStart(file: string | undefined, { override = [], untilStdinEnd
     import('../../base/observe/log.ts'),
     import('./start.ts'),
   ])
+  // A broker serves on, although its output has lost its reader or is on a full disk.
+  process.stdout.off('error', onOutputError)
+  for (const output of [process.stdout, process.stderr]) output.on('error', () => undefined)
   // A broker of a cluster needs the add-on.
   const isSingleNode = process.env.MILLRACE_NATIVE === 'off' || !hasAddon
   await start(

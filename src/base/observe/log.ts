@@ -1,12 +1,13 @@
-// The structured log, on stderr. stdout carries only the line that says that the broker is ready.
+// The structured log, on stderr. stdout carries only what says that the broker is ready.
 //
-// Each thread creates its own log, which writes synchronously to file descriptor 2, so that the last lines of a dying
-// process are not lost. Nothing may log a line for each record or each request.
+// Each thread creates its own log, which never waits: see standard-error.ts. Nothing may log a line for each record or
+// each request.
 import { isatty } from 'node:tty'
 import type * as Pino from 'pino'
 import type { DestinationStream, Logger } from 'pino'
 import { requireLibrary } from '../lib/libraries.ts'
 import { prettyStream } from './pretty.ts'
+import { standardError } from './standard-error.ts'
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const
 
@@ -38,16 +39,21 @@ export function createLog({ level, thread, stream }: LogOptions): Log {
     timestamp: stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
   }
-  return pino(options, stream ?? standardError())
+  return pino(options, stream ?? streamOfThread(thread))
 }
 
-/** The limit on bytes that stderr has not accepted yet. Lines beyond it are dropped. */
-const UNWRITTEN_BYTES_MAX = 1024 * 1024
+/** All logs of a thread share it. */
+let stderr: DestinationStream | null = null
 
 /** Writes JSON lines for a collector, or readable lines if stderr is a terminal. */
-function standardError(): DestinationStream {
-  const stderr = loadPino().destination({ fd: 2, sync: true, maxLength: UNWRITTEN_BYTES_MAX })
-  // A closed terminal, or a file on a full disk, must not end a thread. The next line retries.
-  stderr.on('error', () => undefined)
-  return isatty(2) ? prettyStream(stderr, process.env.NO_COLOR === undefined) : stderr
+function streamOfThread(thread: string): DestinationStream {
+  if (stderr === null) {
+    // A gap is reported at every level, since it may be one in the audit log.
+    const lines = standardError((droppedCount) => {
+      const message = `${droppedCount} lines of the log were dropped, because stderr took none`
+      createLog({ level: 'error', thread }).error({ droppedCount }, message)
+    })
+    stderr = isatty(2) ? prettyStream(lines, process.env.NO_COLOR === undefined) : lines
+  }
+  return stderr
 }
