@@ -358,6 +358,22 @@ describe('bearer tokens', () => {
     for (const [i, token] of bad.entries()) expect(await tokens.verify(token), `${i}`).toHaveProperty('problem')
   })
 
+  test('each key that fits the header is tried, and the claims are checked all the same', async () => {
+    const { tokens } = validator()
+    const listed = [keys.new, keys.old, keys.old].map(({ publicKey }) => ({
+      ...publicKey.export({ format: 'jwk' }),
+      kid: 'old',
+    }))
+    writeFileSync(join(directory, 'jwks'), JSON.stringify({ keys: listed }))
+    for (const key of [keys.old, keys.new])
+      expect(await tokens.verify(jwt({}, 'old', key))).toHaveProperty('subject', 'alice')
+    const stranger = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    expect([await tokens.verify(jwt({}, 'old', stranger)), await tokens.verify(jwt({ aud: 'other' }))]).toEqual([
+      { problem: expect.stringContaining('signature verification failed') },
+      { problem: expect.stringContaining('"aud"') },
+    ])
+  })
+
   test('keys are fetched on a timer, more often while that fails, and expire after a long outage', async () => {
     const { tokens, time, timers } = validator()
     const fire = async () => {

@@ -6,7 +6,7 @@
 // Invariant: a key is trusted only while the provider lists it, or for a limited time while the provider is down.
 import { createHash } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
-import type { calculateJwkThumbprint, JSONWebKeySet, JWTVerifyGetKey } from 'jose'
+import type { calculateJwkThumbprint, JSONWebKeySet, JWTVerifyGetKey, JWTVerifyOptions } from 'jose'
 import type { JwtSettings } from '../../config/security/security-settings.ts'
 import { backoffMsAfter } from '../../lib/backoff.ts'
 import { boundedBytes } from '../../lib/bounded-bytes.ts'
@@ -109,8 +109,7 @@ export class JwtValidator {
     const hasKeys = () => this.#clock.nowMs() < this.#trustedUntilMs
     if (!hasKeys() && this.#clock.nowMs() >= this.#mayRetryAtMs) await this.refresh()
     if (!hasKeys()) return { problem: 'the keys of sasl.oauthbearer.jwks.endpoint.url could not be fetched' }
-    const { jwtVerify } = await import('jose')
-    const { payload, key } = await jwtVerify(token, this.#keyOf, {
+    const { payload, key } = await verifyByAnyKey(token, this.#keyOf, {
       algorithms: ALGORITHMS,
       issuer,
       audience: [...audiences],
@@ -176,6 +175,24 @@ export class JwtValidator {
     this.withdrawnKeys = [...before, ...this.#keyIds].filter((id) => !listed.has(id)).slice(-WITHDRAWN_MAX)
     this.#keyIds = ids
     if (`${before}` !== `${this.withdrawnKeys}`) this.#events.onWithdrawn()
+  }
+}
+
+/** Several keys may fit the token's header: one is listed twice, two have one `kid`, or the token names none. */
+async function verifyByAnyKey(token: string, keyOf: JWTVerifyGetKey, options: JWTVerifyOptions) {
+  const { errors, jwtVerify } = await import('jose')
+  try {
+    return await jwtVerify(token, keyOf, options)
+  } catch (error) {
+    if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error
+    for await (const key of error) {
+      try {
+        return { ...(await jwtVerify(token, key, options)), key }
+      } catch (failure) {
+        if (!(failure instanceof errors.JWSSignatureVerificationFailed)) throw failure
+      }
+    }
+    throw new errors.JWSSignatureVerificationFailed()
   }
 }
 
