@@ -62,6 +62,19 @@ test('a node that has doubted its clock still does after a kill and after a clea
   expect([code, stdout]).toEqual([1, expect.stringContaining('has jumped 30 days ahead')])
 })
 
+test('a clock that is a month ahead at a start deletes nothing, until it has stayed so for a day', async () => {
+  const node = await loneNode()
+  await produce(await withTopics(node.broker.port), 'dated', 0, batchOf(['fresh']))
+  const startAfterRestart = async (aheadMs: number) => {
+    await node.broker.stop()
+    node.clock.set(aheadMs)
+    node.broker = await node.start()
+    return startAfterCheck(await Client.connect(node.broker.port))
+  }
+  expect([await startAfterRestart(MONTH_MS), await startAfterRestart(MONTH_MS)]).toEqual([0, 0])
+  expect(await startAfterRestart(MONTH_MS + 25 * 3_600_000)).toBe(1)
+})
+
 test('what a node stamps while its clock is behind outlasts the correction', async () => {
   const { clock, broker } = await loneNode()
   const client = await withTopics(broker.port)

@@ -4,6 +4,8 @@
 //   1. A wall clock that is far from that of the cluster's majority is replaced by that one.
 //   2. If the result is far from the trusted time, stamps take the later of the two, and expiry takes the earlier.
 //
+// Neither check can tell a long downtime from a clock that is ahead at a start. So expiry leaves it out for a while.
+//
 // Thread: any. The control thread keeps both times in shared memory: see server/broker/time/README.md. Every reading is
 // checked, so no thread goes by a jump even once.
 
@@ -29,8 +31,19 @@ const STAMPS = 4
 const STAMPS_SEEN = 5
 /** During a doubted jump ahead, expiry is this far behind the trusted time: see `WallClockGuard.lagMs`. */
 const LAG = 6
-const DISTANCES = 7
+/** These three are a `Downtime`. */
+const DOWNTIME = 7
+const DOWNTIME_FROM = 8
+const DOWNTIME_UNTIL = 9
+const DISTANCES = 10
 const DISTANCES_BYTES = DISTANCES * Float64Array.BYTES_PER_ELEMENT
+
+/** Expiry is behind by `ms` while the trusted time is between the other two. A corrected clock leaves that span. */
+export interface Downtime {
+  readonly ms: number
+  readonly fromMs: number
+  readonly untilMs: number
+}
 
 export function createTimeMemory(): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(DISTANCES_BYTES + CLOCK_STEPS_BYTES + SKIPPED_TIME_BYTES)
@@ -90,6 +103,12 @@ export class NodeTime {
     this.#distances[TOLERANCE] = toleranceMs
   }
 
+  setDowntime({ ms, fromMs, untilMs }: Downtime): void {
+    this.#distances[DOWNTIME] = ms
+    this.#distances[DOWNTIME_FROM] = fromMs
+    this.#distances[DOWNTIME_UNTIL] = untilMs
+  }
+
   /** Adds a step if the stamps have made one since the last call, and returns whether they have. */
   watchStamps(): boolean {
     const distances = this.#distances
@@ -138,7 +157,14 @@ export class NodeTime {
     return agreedMs - Math.min(0, this.#jumpMs(nowMs, agreedMs))
   }
 
+  /** Whatever is deleted for its age goes by this time. */
   expiryMs(): number {
+    const trustedMs = this.trustedMs()
+    return trustedMs - this.#downtimeMs(trustedMs)
+  }
+
+  /** Returns the result of both checks. A table's lease goes by it, since its end deletes nothing. */
+  trustedMs(): number {
     const nowMs = this.ownClock.nowMs()
     const agreedMs = this.agreedMs(nowMs)
     const jumpMs = this.#jumpMs(nowMs, agreedMs)
@@ -149,7 +175,12 @@ export class NodeTime {
   doubtMs(): number {
     const nowMs = this.ownClock.nowMs()
     const jumpMs = this.#jumpMs(nowMs, this.agreedMs(nowMs))
-    return jumpMs > 0 ? jumpMs + this.#distances[LAG]! : Math.abs(jumpMs)
+    return (jumpMs > 0 ? jumpMs + this.#distances[LAG]! : Math.abs(jumpMs)) + this.#downtimeMs(this.trustedMs())
+  }
+
+  #downtimeMs(trustedMs: number): number {
+    const distances = this.#distances
+    return trustedMs >= distances[DOWNTIME_FROM]! && trustedMs < distances[DOWNTIME_UNTIL]! ? distances[DOWNTIME]! : 0
   }
 
   #jumpMs(nowMs: number, agreedMs: number): number {

@@ -80,7 +80,7 @@ export class Conditions implements ShardPart, WatchTools {
     if (!time.isChecked) return false
     const stampMs = this.#stampMs()
     // A table that knows no steps goes by the time of expiry, which at least no long jump moves ahead.
-    const leaderMs = stepMark === 0 ? time.expiryMs() : time.stampMs()
+    const leaderMs = stepMark === 0 ? time.trustedMs() : time.stampMs()
     if (stepMark !== 0 && (!time.knowsStepsTo(leaderMs) || stepMark !== markOf(time.steps.list()))) return false
     return Math.min(leaderMs, stampMs) >= notBeforeMs && Math.max(leaderMs, stampMs) < beforeMs
   }

@@ -51,7 +51,7 @@ export function currentEnds({ core, reading, options }: FeatureHost): RequestPol
         offset,
         leaderEpoch,
         timestamp: image.topics.partitionCountOf(route.topic.image),
-        facts: factsBytes(facts, time.expiryMs()),
+        facts: factsBytes(facts, time.trustedMs()),
       }
     },
   }

@@ -62,6 +62,7 @@ export class TimeKeeper {
     this.#source = settings.cluster === null ? 'own clock' : 'none yet'
     // Until the clock has been checked, nothing expires that had not when the last run ended.
     time.setTrusted((file.last?.trustedMs ?? 0) - nowMs, 0)
+    if (file.downtime !== null) time.setDowntime(file.downtime)
     if (this.#source === 'none yet') time.awaitCheckUntil(Number.POSITIVE_INFINITY)
     this.#read()
     const everyMs = Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, settings['log.retention.check.interval.ms']))
@@ -128,6 +129,17 @@ export class TimeKeeper {
       .catch((error: Error) => this.#log.error({ err: error }, 'the next start may not notice a wrong clock'))
   }
 
+  #noteStart(trustedMs: number): void {
+    if (!this.#file.noteStart(trustedMs, this.#jumpMsMax)) return
+    const downtime = this.#file.downtime!
+    this.#time.setDowntime(downtime)
+    const until = new Date(downtime.untilMs).toISOString()
+    this.#log.warn(
+      { downtimeMs: downtime.ms },
+      `the node was down for long, or its clock is ahead: retention leaves that time out until ${until}`,
+    )
+  }
+
   #watchStamps(): void {
     const hasStepped = this.#hasWatched ? this.#time.watchStamps() : this.#watchFirstStamp()
     if (!hasStepped || this.#isClosed) return
@@ -160,6 +172,7 @@ export class TimeKeeper {
     const agreedMs = time.agreedMs(nowMs, wallMs)
     const wasDoubted = guard.jumpMs !== 0
     guard.read(nowMs, agreedMs)
+    if (!this.#hasWatched) this.#noteStart(guard.trustAt(nowMs)!.trustedMs)
     time.setTrusted(guard.distanceMs, this.#jumpMsMax, guard.lagMs)
     this.#watchStamps()
 

@@ -45,10 +45,11 @@ test.each([
   expect([time.expiryMs(), time.stampMs(), keeper.witnessedMs]).toEqual([T, T + 30 * DAY_MS, T])
 })
 
-test('a node that was down for years takes that from the others', async () => {
+test('a node that was down for years takes that from the others, and its retention waits all the same', async () => {
   const { time, keeper } = await start(await diskOfRunThatEndedAt(T - 800 * DAY_MS), T)
   keeper.onClusterTime(T, T)
-  expect([time.expiryMs(), time.isCorrected]).toEqual([T, false])
+  expect([time.trustedMs(), time.isCorrected]).toEqual([T, false])
+  expect(time.expiryMs()).toBe(T - 800 * DAY_MS + 10 * MINUTE_MS)
 })
 
 test('until a majority has agreed, nothing expires by a clock that is even a little ahead', async () => {

@@ -41,3 +41,24 @@ test.each(['', '5\nx\n', 'x', '17', '-5\n', '1'.repeat(16)])('a file that says %
   await file.write(new TextEncoder().encode(text), 0)
   expect((await TrustedTime.open(disk, 'data')).last).toBeNull()
 })
+
+test('a long downtime is left out for its own length and a day at most, also after a restart', async () => {
+  const hour = 60 * MINUTE
+  const day = 24 * hour
+  const disk = new FakeDisk()
+  const startAt = async (trustedMs: number) => {
+    const time = await TrustedTime.open(disk, 'data')
+    time.noteStart(trustedMs, hour)
+    await time.store(trusted(trustedMs))
+    const { ms = 0, untilMs = trustedMs } = time.downtime ?? {}
+    return [ms / MINUTE, (untilMs - trustedMs) / MINUTE]
+  }
+  expect([await startAt(T), await startAt(T + hour)]).toEqual([
+    [0, 0],
+    [0, 0],
+  ])
+  expect(await startAt(T + 4 * hour)).toEqual([170, 170])
+  expect(await startAt(T + 4 * hour + 30 * MINUTE)).toEqual([170, 140])
+  // The earlier downtime is believed by now, so an engine that runs once a week is never further behind.
+  for (const week of [1, 2]) expect(await startAt(T + 4 * hour + 30 * MINUTE + week * 7 * day)).toEqual([10_070, 1440])
+})
