@@ -1,4 +1,7 @@
 # Alert rules for millrace. Validate changes with `promtool check rules`.
+#
+# One Prometheus may scrape several clusters. So a rule that asks all nodes of a cluster keeps every label of their
+# targets but `instance` and `pod`. Where one healthy node would silence it, it also goes by the cluster's id.
 groups:
   - name: millrace
     rules:
@@ -11,7 +14,11 @@ groups:
           manual: docs/cluster.md#a-node-is-down
           summary: '{{ $labels.instance }} cannot be scraped.'
       - alert: MillraceNodeSilent
-        expr: max by (node) (millrace_node_up) == 0
+        expr: |
+          max without (instance, pod) (
+            millrace_node_up * on (job, instance) group_left (cluster_id) max by (job, instance, cluster_id) (millrace_build_info)
+            or on (job, instance) millrace_node_up
+          ) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -45,21 +52,21 @@ groups:
           manual: docs/troubleshooting.md#collect-a-support-bundle
           summary: 'Shard {{ $labels.shard }} of {{ $labels.instance }} does not respond.'
       - alert: MillracePartitionsOffline
-        expr: max(millrace_offline_partitions) > 0
+        expr: max without (instance, pod) (millrace_offline_partitions) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           manual: docs/cluster.md#a-partition-is-offline
           summary: '{{ $value }} partitions are offline.'
       - alert: MillracePartitionsRefuseProducers
-        expr: max(millrace_under_min_isr_partitions) > 0
+        expr: max without (instance, pod) (millrace_under_min_isr_partitions) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           manual: docs/cluster.md#replication-factor-and-in-sync-replicas
           summary: '{{ $value }} partitions reject acks=all: their ISR is below min.insync.replicas.'
       - alert: MillracePartitionsLackReplicas
-        expr: max(millrace_under_replicated_partitions) > 0
+        expr: max without (instance, pod) (millrace_under_replicated_partitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -79,14 +86,18 @@ groups:
           manual: docs/cluster.md#a-partition-is-offline
           summary: 'An unclean leader election may have lost acknowledged records.'
       - alert: MillraceBrokerFenced
-        expr: max(millrace_brokers_fenced) > 0
+        expr: max without (instance, pod) (millrace_brokers_fenced) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           manual: docs/cluster.md#a-node-is-down
           summary: '{{ $value }} brokers are fenced.'
       - alert: MillraceNoController
-        expr: max(millrace_quorum_leader) == -1
+        expr: |
+          max without (instance, pod) (
+            millrace_quorum_leader * on (job, instance) group_left (cluster_id) max by (job, instance, cluster_id) (millrace_build_info)
+            or on (job, instance) millrace_quorum_leader
+          ) == -1
         for: 1m
         labels: {severity: critical}
         annotations:

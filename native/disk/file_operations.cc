@@ -92,7 +92,7 @@ static int64_t call_system(FileOperation& operation) {
       operation.names.clear();
       return list_names(operation.path, operation.names);
     case FILE_MKDIR:
-      return mkdir(path, 0777);
+      return mkdir(path, S_IRWXU);
     case FILE_RENAME:
       return rename(path, operation.other_path.c_str());
     case FILE_REMOVE:

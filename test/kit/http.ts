@@ -48,3 +48,8 @@ export function send(
     })
   })
 }
+
+/** Returns the header that logs in with the token of a URL that a node has printed. */
+export function bearerOfUrl(consoleUrl: string): Record<string, string> {
+  return bearer(new URL(consoleUrl).hash.replace('#token=', ''))
+}

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { loadSettings } from '../../src/base/config/settings.ts'
 import { Client } from './client.ts'
 import { removeDirectory, temporaryDirectory } from './directories.ts'
+import { bearerOfUrl } from './http.ts'
 import { type NodeSettings, propertiesOf } from './settings.ts'
 
 type BrokerModule = typeof import('../../src/server/broker/broker.ts')
@@ -74,6 +75,11 @@ export class TestBroker {
 
   get httpPort(): number {
     return this.#broker!.httpPort!
+  }
+
+  /** These headers log in to the console of a broker that has made its own token. */
+  get consoleHeaders(): Record<string, string> {
+    return bearerOfUrl(this.#broker!.consoleUrl!)
   }
 
   get counters() {

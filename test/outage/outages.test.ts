@@ -15,12 +15,14 @@ import { startNode } from '../kit/broker-process.ts'
 import { Client as TestClient } from '../kit/client.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { DiskFaults } from '../kit/disk-faults.ts'
+import { bearer } from '../kit/http.ts'
 import { killNodes } from '../kit/node-process.ts'
 import { freePort } from '../kit/ports.ts'
 import type { NodeSettings } from '../kit/settings.ts'
 import { initProducer, write } from '../kit/transaction-client.ts'
 import { firingAlerts, hasPromtool, type Scrapes } from './promtool.ts'
 
+const TOKEN = 'a-token-of-some-length'
 const ROLES = { 1: 'broker,controller', 2: 'broker,controller', 3: 'controller', 4: 'broker', 5: 'controller' }
 const VOTERS = [1, 2, 3]
 const LONE = 9
@@ -61,6 +63,7 @@ function settingsOf(id: number): NodeSettings {
   const common = {
     'node.id': id,
     'millrace.http.listener': `127.0.0.1:${http}`,
+    'millrace.http.token': TOKEN,
     'millrace.journal.bytes': 16 << 20,
     'transaction.state.log.num.partitions': 1,
     'group.initial.rebalance.delay.ms': 0,
@@ -109,7 +112,7 @@ const command = async (line: string, id = 1, input: string[] = []) =>
 async function get(id: number, path: string): Promise<string | null> {
   if (suspended.has(id)) return null
   const url = `http://127.0.0.1:${ports.get(id)!.http}${path}`
-  return fetch(url)
+  return fetch(url, { headers: bearer(TOKEN) })
     .then((response) => response.text())
     .catch(() => null)
 }

@@ -1,15 +1,15 @@
 // Does the console show a broker with 2,000 topics in a real browser, keep the text of clients as text, and leave the
 // broker undisturbed?
 //
-//   npm run verify -- console [--images] [--only PART,…]     needs apt-get install chromium libreoffice-calc-nogui
+//   npm run verify -- console [--images] [--only PART,…]
 //
-// `--images` also writes the screenshots in docs/images/.
-import { once } from 'node:events'
-import { createServer, request } from 'node:http'
-import type { AddressInfo } from 'node:net'
+// It needs Debian's chromium, libreoffice-calc-nogui and nginx. `--images` also writes the screenshots in docs/images/.
+
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
+import { bearerOfUrl } from '../kit/http.ts'
+import { startNginx } from '../kit/nginx.ts'
 import { freePort } from '../kit/ports.ts'
 import { until } from '../kit/until.ts'
 import { type Browser, type Page, startBrowser } from './console/browser.ts'
@@ -26,7 +26,6 @@ import { runParts } from './lib/parts.ts'
 import { readThreads, watched } from './lib/thread-watch.ts'
 import { type Report, ROOT, verify } from './lib/verify.ts'
 
-const TOKEN = 'a-token-for-this-run'
 const TOPICS = '2,001'
 /** A page load may stall a thread of the broker for this long. */
 const STALL_MS_MAX = 50
@@ -74,11 +73,12 @@ async function checkNode(browser: Browser, report: Report, images = false) {
   const broker = await startBroker({
     ...watched(watch),
     directory: join(report.directory, 'data'),
-    settings: { 'millrace.http.listener': `127.0.0.1:${httpPort}`, 'millrace.http.token': TOKEN },
+    settings: { 'millrace.http.listener': `127.0.0.1:${httpPort}` },
   })
   const root = `http://127.0.0.1:${httpPort}/console/`
+  const printedUrl = /^console: (.*)/m.exec(broker.output)![1]!
   await fillWorld(broker.port)
-  await checkCost(broker, watch, root, report)
+  await checkCost(broker, watch, printedUrl, report)
 
   const ending = new AbortController()
   const load = keepBusy(broker.port, ending.signal)
@@ -98,12 +98,15 @@ async function checkNode(browser: Browser, report: Report, images = false) {
       await page.getByText(text, { exact: true }).first().waitFor()
     }
     const tab = { ...report, page, root, show }
+    await page.goto(printedUrl)
+    await page.getByText('All is well').waitFor()
+    report.check((await page.evaluate('location.href')) === `${root}#/`, 'the printed URL logs in, and loses its token')
     for (const checkView of [checkOverview, checkTopics, checkMessages, checkHotKeys, checkGroups, checkHiddenTab])
       await checkView(tab)
     report.check(errors.length === 0, `the browser reports no error ${errors.join('; ')}`.trim())
     await checkChanges(tab)
-    await checkProxy(browser, httpPort, report)
-    if (images) await takeScreenshots(browser, root)
+    await checkProxy(browser, printedUrl, report)
+    if (images) await takeScreenshots(browser, printedUrl)
     await checkSuspended(tab, broker)
   } finally {
     await page.close()
@@ -114,11 +117,11 @@ async function checkNode(browser: Browser, report: Report, images = false) {
 }
 
 /** Requests the first page as a browser does, and measures the longest stall of the broker's threads meanwhile. */
-async function checkCost(broker: BrokerProcess, watch: string, root: string, { check }: Report) {
+async function checkCost(broker: BrokerProcess, watch: string, printedUrl: string, { check }: Report) {
   for (const name of ['the first page load', 'the second page load']) {
     await readThreads(broker, watch, 1)
     for (const path of FIRST_PAGE) {
-      const response = await fetch(root + path)
+      const response = await fetch(new URL(path, printedUrl), { headers: bearerOfUrl(printedUrl) })
       if (!response.ok) throw new Error(`${path}: ${response.status}`)
       await response.arrayBuffer()
     }
@@ -227,30 +230,29 @@ async function checkHiddenTab({ page, show, check }: Tab) {
   check(whileHidden === 0, `a hidden tab sends ${whileHidden} requests in 7 s, and polls again when it is shown`)
 }
 
-/** The proxy passes on a public Host header, as a reverse proxy does. */
-async function checkProxy(browser: Browser, httpPort: number, { check }: Report) {
-  const proxy = createServer((incoming, outgoing) => {
-    const headers = { ...incoming.headers, host: 'kafka.example.com', 'x-forwarded-for': '203.0.113.7' }
-    const forwarded = request({
-      host: '127.0.0.1',
-      port: httpPort,
-      path: incoming.url,
-      method: incoming.method,
-      headers,
-    })
-    incoming.pipe(forwarded).on('response', (from) => from.pipe(outgoing.writeHead(from.statusCode!, from.headers)))
-  })
-  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+async function checkProxy(browser: Browser, printedUrl: string, { check, directory }: Report) {
+  const { port, nginx } = await startNginx(join(directory, 'nginx'), Number(new URL(printedUrl).port))
   const page = await browser.newPage()
   try {
-    await page.goto(`http://127.0.0.1:${(proxy.address() as AddressInfo).port}/console/`)
-    await page.getByLabel('millrace.http.token').fill(TOKEN)
-    await page.getByRole('button', { name: 'Log in' }).click()
-    await page.getByText('All is well').waitFor()
-    check(true, 'behind a proxy: the page asks for the token, and works with it')
+    const statusWith = async (headers: Record<string, string>) =>
+      (await fetch(`http://127.0.0.1:${port}/console/api/messages?topic=${BUSY_TOPIC}`, { headers })).status
+    const statuses = [await statusWith({}), await statusWith(bearerOfUrl(printedUrl))]
+    check(statuses.join() === '401,200', `behind nginx: records need the token (${statuses})`)
+
+    await page.goto(`http://127.0.0.1:${port}/`)
+    const logIn = async (token: string, text: string) => {
+      await page.getByLabel('Token').fill(token)
+      await page.getByRole('button', { name: 'Log in' }).click()
+      await page.getByText(text).waitFor()
+    }
+    await logIn('not-the-token-at-all', 'the token is wrong')
+    await logIn(printedUrl.split('=')[1]!, 'All is well')
+    await page.getByRole('button', { name: 'Log out' }).click()
+    await page.getByLabel('Token').waitFor()
+    check(true, 'behind nginx: the page asks for the token, works with it, and forgets it')
   } finally {
     await page.close()
-    proxy.close()
+    await nginx.kill()
   }
 }
 
@@ -272,18 +274,10 @@ async function checkChanges({ page, show, root, check }: Tab) {
   const statuses = [(await change({})).status, (await change({ authorization: 'Bearer not-the-token-at-all' })).status]
   check(statuses.join() === '401,401', 'changes: rejected without the token, and with a wrong one')
   await show('topics', 'Topics')
-  check(
-    !(await page.getByRole('button', { name: 'Create a topic' }).isVisible()),
-    'changes: not offered without the token',
-  )
   const submit = async (values: Record<string, string>, words: string) => {
     for (const [label, value] of Object.entries(values)) await page.getByRole('dialog').getByLabel(label).fill(value)
     await page.getByRole('dialog').getByRole('button', { name: words }).click()
   }
-  await page.getByRole('button', { name: 'Enter the token' }).click()
-  await submit({ Token: 'not-the-token-at-all' }, 'Use it')
-  await page.getByText('the token is wrong').waitFor()
-  await submit({ Token: TOKEN }, 'Use it')
   await page.getByRole('button', { name: 'Create a topic' }).click()
   await submit({ Name: 'no name' }, 'Create')
   await page.getByRole('alert').filter({ hasText: 'INVALID_TOPIC_EXCEPTION' }).waitFor()
@@ -314,9 +308,10 @@ function untilInPage(page: Page, expression: string): Promise<void> {
   return until(async () => (await page.evaluate(expression)) === true, 30_000, expression)
 }
 
-async function takeScreenshots(browser: Browser, root: string) {
+async function takeScreenshots(browser: Browser, printedUrl: string) {
   const page = await browser.newPage({ viewport: { width: 1100, height: 700 }, colorScheme: 'dark' })
-  await page.goto(`${root}#/group?name=${LAGGING}`)
+  await page.goto(printedUrl)
+  await page.goto(new URL(`#/group?name=${LAGGING}`, printedUrl).href)
   await sleep(SCREENSHOT_SECONDS * 1000)
   await page.screenshot({ path: join(ROOT, 'docs/images/console-group.png') })
   await page.close()

@@ -1,8 +1,10 @@
 // Do the metrics, the rules and the Grafana dashboard of examples/ fit together? Prometheus scrapes a single node and a
 // cluster that have had work. Every query of the dashboard and every recording rule must return a series, and the
-// queries of Kafka's usual dashboards must be right, also while a node is killed.
+// queries of Kafka's usual dashboards must be right, also while a node is killed. The alerts must hold with two
+// clusters in one Prometheus, and through the upgrade of a secured cluster.
 //
 //   npm run verify -- monitoring     needs Prometheus: apt-get install prometheus
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { millraceCommand, startBroker } from '../kit/broker-process.ts'
@@ -11,6 +13,8 @@ import { run, runToEnd } from '../kit/run.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
 import { checkKilledNode, startNodes } from './monitoring/killed-node.ts'
 import { ALERT_RULES, KAFKA_RULES, Prometheus } from './monitoring/prometheus.ts'
+import { checkTwoClusters } from './monitoring/two-clusters.ts'
+import { checkUpgrade } from './monitoring/upgrade.ts'
 import { checkWideNode } from './monitoring/wide-node.ts'
 
 const DASHBOARD = join(ROOT, 'examples/grafana/millrace.json')
@@ -22,6 +26,8 @@ await verify('monitoring', {}, async (_, report) => {
     const rules = await run(['promtool', 'check', 'rules', path])
     check(rules.code === 0, `${name} rules: ${rules.stdout.split('\n')[1]?.trim() ?? rules.stderr}`)
   }
+  await checkTwoClusters(report)
+  await checkUpgrade(report)
   const [metrics, ...ofCluster] = (await freePorts(4)).map((port) => `127.0.0.1:${port}`)
   const broker = await startBroker({
     directory: join(directory, 'data'),

@@ -46,6 +46,7 @@ export async function startSecuredBroker(isKafka: boolean, directory: string) {
     'advertised.listeners': names.map((name) => `${name}://${addressOf(name)}`).join(),
     'controller.quorum.voters': `1@${addressOf('CONTROLLER')}`,
     'millrace.http.listener': `127.0.0.1:${httpPort}`,
+    'millrace.http.metrics.public': true,
     ...stores.settings('keystore', 'broker', 'JKS'),
     ...stores.settings('truststore', 'ca', 'PKCS12'),
     ...issuer.settings,

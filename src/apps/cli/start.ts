@@ -1,7 +1,7 @@
 // `millrace start`: loads the settings, starts the broker, and shuts it down at a signal.
 //
-// This file owns the process's signals and exit code: 0 after a requested shutdown, 1 otherwise. Stdout gets one line,
-// when clients can connect. Everything else goes to stderr.
+// This file owns the process's signals and exit code: 0 after a requested shutdown, 1 otherwise. Stdout gets one line
+// when clients can connect, and in the same write the URL of any console. Everything else goes to stderr.
 
 import { formatEndpoint } from '../../base/config/listeners.ts'
 import { loadSettings, type Settings, SettingsError, type SettingsSources } from '../../base/config/settings.ts'
@@ -32,7 +32,8 @@ export async function start(sources: SettingsSources, host: Host): Promise<void>
   try {
     const broker = await host.startBroker(settings, log)
     const listeners = broker.listeners.map(formatEndpoint).join(', ')
-    host.writeOut(`millrace ${host.version} node ${settings['node.id']} listening on ${listeners}`)
+    const ready = `millrace ${host.version} node ${settings['node.id']} listening on ${listeners}`
+    host.writeOut(broker.consoleUrl === null ? ready : `${ready}\nconsole: ${broker.consoleUrl}`)
     const failure = await Promise.race([signalled, broker.failed])
     if (failure) {
       log.fatal({ err: failure }, failure.message)

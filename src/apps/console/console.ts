@@ -2,14 +2,13 @@
 //
 //   /console/            the page                     open to anyone who can connect
 //   /console/api/login   the ways to log in           open too
-//   /console/api/…       its data, as JSON            needs a session or the token, except directly on loopback of a
-//                                                     plaintext node
-//   POST …               changes                      needs a session or the token
+//   /console/api/…       its data, and its changes    needs a session or the token
 //
+// No request is trusted for where it seems to come from, because a proxy may stand before any port.
 // A session acts as its user, and the token as the node. The brokers decide what either may do.
 
 import { bearerOf, hasToken } from '../../base/http/bearer.ts'
-import { CERTIFICATE_NEEDED, isForeign, isForHost, isProxied } from '../../base/http/guards.ts'
+import { CERTIFICATE_NEEDED, isForeign } from '../../base/http/guards.ts'
 import { LoginTurns } from '../../base/http/login-turns.ts'
 import type { ConsoleRequest, ConsoleResponse } from '../../base/http/operator-port.ts'
 import { javaAddress } from '../../base/lib/ip-address.ts'
@@ -44,12 +43,6 @@ const NO_OWN_LOGIN =
   'the token acts as this node, which has no login of its own: log in as a user, or set sasl.mechanism.inter.broker.protocol ' +
   'and the username and password of its sasl.jaas.config'
 
-interface Caller {
-  /** It is null for the holder of the token, and for a reader on loopback. */
-  readonly session: ConsoleSession | null
-  readonly mayChange: boolean
-}
-
 export class ConsolePages implements ConsoleApi {
   readonly #node: ConsoleNode
   readonly #sessions: Sessions
@@ -58,6 +51,8 @@ export class ConsolePages implements ConsoleApi {
   readonly #userLimits = new KeyedLimits(USER_LIMITS)
   readonly #host: Calls<ConsoleHost>
   #routes: ConsoleRoutes
+  /** The workspaces have fetched their lists under these ACLs. */
+  #rightsVersion = -1
 
   constructor({ node, routes }: ConsoleStart, host: Calls<ConsoleHost>) {
     this.#host = host
@@ -87,21 +82,21 @@ export class ConsolePages implements ConsoleApi {
 
   async #sessionOf({ headers }: ConsoleRequest): Promise<ConsoleSession | null> {
     const session = this.#sessions.of(bearerOf(headers) ?? '', Date.now())
-    if (session === null || (await this.#host.isCurrent(`User:${session.user}`, session.logouts))) return session
-    this.#logOut(session)
-    return null
+    if (session === null) return null
+    const rightsVersion = await this.#host.rightsVersionOf(`User:${session.user}`, session.proof)
+    if (rightsVersion === null) {
+      this.#logOut(session)
+      return null
+    }
+    if (rightsVersion !== this.#rightsVersion) this.#workspaces.endAll()
+    this.#rightsVersion = rightsVersion
+    return session
   }
 
   async #respond(request: ConsoleRequest, session: ConsoleSession | null): Promise<ConsoleResponse> {
     const { method, path, headers, body } = request
     const { pathname, searchParams } = new URL(path, 'http://console')
     const name = pathname.slice('/console/'.length)
-    const mayChange = session !== null || hasToken(headers, this.#node.token)
-    const isDirect = !isProxied(request)
-    // A proxy forwards any Host header. Without credentials its clients get only the page, which prompts for them.
-    if (isDirect && !mayChange && !isForHost(headers, this.#node.hosts)) {
-      return errorResponse(421, 'the console is not served under this name; a proxy must send X-Forwarded-For')
-    }
     const isRead = method === 'GET' || method === 'HEAD'
     if (!name.startsWith('api/')) {
       const file = isRead ? pageFile(name || 'index.html') : null
@@ -115,11 +110,10 @@ export class ConsolePages implements ConsoleApi {
     if (isOfUser && this.#node.needsCertificate && !request.isCertified) return errorResponse(401, CERTIFICATE_NEEDED)
     try {
       if (route === 'login') return isRead ? json(200, this.#methods()) : await this.#logIn(request)
-      if (!mayChange && !(isRead && isDirect && this.#node.isOpen)) return errorResponse(401, this.#whyRefused(isRead))
+      if (session === null && !hasToken(headers, this.#node.token)) return errorResponse(401, this.#whyRefused())
       if (!isRead && [...searchParams.keys()].some((given) => isSpellingOf(given, 'dryRun')))
         throw new BadRequest('dryRun belongs in the body')
-      const caller = { session, mayChange }
-      return await (isRead ? this.#show(route, new Query(searchParams), caller) : this.#change(route, body, caller))
+      return await (isRead ? this.#show(route, new Query(searchParams), session) : this.#change(route, body, session))
     } catch (error) {
       if (error instanceof BusyError)
         return errorResponse(429, `too many ${route === 'login' ? 'logins' : 'requests'} at once: try again`)
@@ -133,24 +127,22 @@ export class ConsolePages implements ConsoleApi {
     return { methods: [...methodsOf(this.#routes.ofUsers), ...(this.#node.token === null ? [] : ['token' as const])] }
   }
 
-  #whyRefused(isRead: boolean): string {
+  #whyRefused(): string {
     if (this.#routes.ofUsers !== null) return 'authentication is required: there is no session, or it has ended'
     if (this.#node.token !== null) return 'authentication failed: the token is missing or wrong'
-    const what = isRead ? 'authentication is required from this address' : 'changes require authentication'
-    return `${what}, but millrace.http.token is not set`
+    return 'authentication is required, but this node has no users, and millrace.http.token is not set'
   }
 
   async #logIn({ address, body }: ConsoleRequest): Promise<ConsoleResponse> {
     const route = this.#routes.ofUsers
     if (route === null) throw new BadRequest('this node has no SASL listener, so it has no users')
     const values = new Body(body)
-    const logouts = await this.#host.logoutCount()
     // The broker delays a failed login.
     const accepted = await this.#logins.run(address, values.textOrNull('jwt') ?? values.text('user'), () =>
-      logIn(route, values),
+      logIn(route, values, this.#host),
     )
     if (accepted === null) return errorResponse(401, 'authentication failed: the broker rejects these credentials')
-    const session = this.#sessions.begin({ ...accepted, logouts }, Date.now())
+    const session = this.#sessions.begin(accepted, Date.now())
     return json(200, { user: shownName(accepted.user), ...session } satisfies LoggedIn)
   }
 
@@ -159,10 +151,10 @@ export class ConsolePages implements ConsoleApi {
     this.#workspaces.end(identityOf(session))
   }
 
-  async #show(name: string, query: Query, { session, mayChange }: Caller): Promise<ConsoleResponse> {
-    const { nodeId, token, hasRegistry } = this.#node
+  async #show(name: string, query: Query, session: ConsoleSession | null): Promise<ConsoleResponse> {
+    const { nodeId, hasRegistry } = this.#node
     if (name === 'access') {
-      const access = { nodeId, hasToken: token !== null, mayChange, user: session && shownName(session.user) }
+      const access = { nodeId, user: session && shownName(session.user) }
       return json(200, { ...access, ...(hasRegistry && { hasRegistry }) } satisfies Access)
     }
     if (name === 'load' && session === null) return json(200, loadOf(this.#node))
@@ -174,7 +166,7 @@ export class ConsolePages implements ConsoleApi {
     )
   }
 
-  async #change(name: string, body: string, { session }: Caller): Promise<ConsoleResponse> {
+  async #change(name: string, body: string, session: ConsoleSession | null): Promise<ConsoleResponse> {
     if (name === 'logout') {
       if (session !== null) this.#logOut(session)
       return json(200, {})

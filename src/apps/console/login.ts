@@ -1,9 +1,11 @@
 // Checks a user's credentials by logging in to the node's SASL listener. The console knows no users of its own.
 
 import type { SaslMechanism } from '../../base/config/security/security-settings.ts'
+import type { Calls } from '../../base/lib/thread-calls.ts'
 import { LoginError } from '../../client/login.ts'
 import { connectTo } from '../../client/routing/connect.ts'
 import type { LoginRoute } from '../../server/broker/http/console-node.ts'
+import type { ConsoleHost } from '../../server/broker/http/console-thread.ts'
 import { CLIENT } from './broker-link.ts'
 import { BadRequest, type Body } from './query.ts'
 import type { LoginMethod } from './responses.ts'
@@ -23,13 +25,15 @@ export function methodsOf(route: LoginRoute | null): LoginMethod[] {
 /**
  * Resolves to null if the broker rejects the credentials. Each mechanism is tried, because a user may have only one.
  */
-export async function logIn(route: LoginRoute, body: Body): Promise<{ user: string; credentials: Credentials } | null> {
+export async function logIn(route: LoginRoute, body: Body, host: Pick<Calls<ConsoleHost>, 'groundsOf'>) {
   for (const credentials of candidatesOf(route, body)) {
+    // A password that changes between these two steps ends the session at once.
+    const { proof, expiresAtMs } = await host.groundsOf(route.listenerName, credentials)
     try {
       const client = await connectTo(route.address, { ...CLIENT, security: { tls: route.tls, login: credentials } })
       client.close()
       const user = 'token' in credentials ? subjectOf(credentials.token, route.subjectClaim) : credentials.username
-      return { user, credentials }
+      return { user, credentials, proof, credentialsExpireAtMs: expiresAtMs }
     } catch (error) {
       if (!(error instanceof LoginError)) throw error
     }

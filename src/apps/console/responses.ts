@@ -14,7 +14,7 @@ export interface ErrorResponse {
   readonly isDenied?: true
 }
 
-/** `token` is millrace.http.token, which is sent as it is. The others begin a session. */
+/** `token` is the node's token, which is sent as it is. The others begin a session. */
 export type LoginMethod = 'password' | 'jwt' | 'token'
 
 export interface LoginMethods {
@@ -28,16 +28,12 @@ export interface LoggedIn {
   readonly expiresAtMs: number
 }
 
-/** The permissions of the page's user. */
+/** The page learns from this who is logged in, and where. */
 export interface Access {
   readonly nodeId: number
   /** It is absent on a node without a schema registry. */
   readonly hasRegistry?: true
-  /** millrace.http.token is set. */
-  readonly hasToken: boolean
-  /** The request carried the token or a session. The ACLs may still deny a change. */
-  readonly mayChange: boolean
-  /** The user of the request's session. */
+  /** The user of the request's session. It is null for the holder of the token. */
   readonly user: string | null
 }
 

@@ -6,8 +6,10 @@
 // Invariant: a token is valid only while its slot holds its expiry. Logging out negates the slot, and a slot's expiries
 // only grow.
 // Invariant: a login ends only a session of whoever has the most, so no user can end those of others.
+
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
 import { firstOfLargestOwner } from '../../base/lib/largest-owner.ts'
+import type { Proof } from '../../base/model/caller.ts'
 import type { ConsoleNode } from '../../server/broker/http/console-node.ts'
 import type { Credentials } from './login.ts'
 
@@ -18,11 +20,16 @@ const TAG_BYTES = 16
 /** A Float64 holds this many bytes exactly. */
 const OWNER_BYTES = 6
 
-export interface ConsoleSession {
+export interface Login {
   readonly user: string
   readonly credentials: Credentials
-  /** The cluster's number of logouts before the login. */
-  readonly logouts: number
+  /** The login rests on this, and the session ends with it. */
+  readonly proof: Proof
+  /** An access token expires at this time. It is null for a password. */
+  readonly credentialsExpireAtMs: number | null
+}
+
+export interface ConsoleSession extends Login {
   readonly slot: number
   readonly expiresAtMs: number
 }
@@ -40,20 +47,21 @@ export class Sessions {
     this.#owners = numbers.subarray(numbers.length / 2)
   }
 
-  begin(login: Omit<ConsoleSession, 'slot' | 'expiresAtMs'>, wallMs: number): { token: string; expiresAtMs: number } {
+  begin(login: Login, wallMs: number): { token: string; expiresAtMs: number } {
     const slots = this.#slots
     const owner = createHmac('sha256', this.#key).update(login.user).digest().readUIntBE(0, OWNER_BYTES)
     const slot = this.#slotFor(owner, wallMs)
     const expiresAtMs = Math.max(wallMs + SESSION_MS, Math.abs(slots[slot]!) + 1)
     slots[slot] = expiresAtMs
     this.#owners[slot] = owner
-    return { token: this.#seal({ ...login, slot, expiresAtMs }), expiresAtMs }
+    const session = { ...login, slot, expiresAtMs }
+    return { token: this.#seal(session), expiresAtMs: endOf(session) }
   }
 
   /** Returns null if the token is not this process's, or its session has ended. */
   of(token: string, wallMs: number): ConsoleSession | null {
     const session = this.#unseal(token)
-    return session !== null && wallMs < session.expiresAtMs && this.#holds(session) ? session : null
+    return session !== null && wallMs < endOf(session) && this.#holds(session) ? session : null
   }
 
   end(session: ConsoleSession): void {
@@ -92,4 +100,8 @@ export class Sessions {
       return null
     }
   }
+}
+
+function endOf({ expiresAtMs, credentialsExpireAtMs }: ConsoleSession): number {
+  return Math.min(expiresAtMs, credentialsExpireAtMs ?? expiresAtMs)
 }

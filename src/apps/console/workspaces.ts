@@ -1,7 +1,7 @@
 // The connections and caches of each identity. Nothing that one identity has fetched is shown to another.
 //
-// A broker keeps the connections of a deleted user. So a workspace with credentials is replaced after half a minute,
-// and the next one must log in again.
+// A workspace with TLS or a login is replaced after half a minute, so that it takes up renewed certificates, and the
+// brokers see no idle connections of users.
 
 import { firstOfLargestOwner } from '../../base/lib/largest-owner.ts'
 import type { Route } from '../../server/broker/http/console-node.ts'
@@ -67,6 +67,11 @@ export class Workspaces {
     this.#kept.delete(identity)
     clearTimeout(kept?.timer)
     kept?.workspace.release()
+  }
+
+  /** Forgets all that was fetched. */
+  endAll(): void {
+    for (const identity of this.#kept.keys()) this.end(identity)
   }
 
   #add(owner: WorkspaceOwner, route: Route): Workspace {

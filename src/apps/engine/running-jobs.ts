@@ -5,8 +5,10 @@
 // kernel keeps it when the process dies, and a power cut is no job's fault.
 //
 // Owner: the calling thread.
+
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
+import { PRIVATE_FILE } from '../../base/lib/private-files.ts'
 import type { Notify } from '../../client/routing/retries.ts'
 import type { AcquiredJob, JobNotes } from '../node-api/work/job.ts'
 
@@ -90,7 +92,7 @@ export class RunningJobs implements JobNotes {
   #write(line: number, text: string): void {
     if (this.#isOff) return
     try {
-      if (this.#descriptor < 0) this.#descriptor = openSync(this.#path, 'w')
+      if (this.#descriptor < 0) this.#descriptor = openSync(this.#path, 'w', PRIVATE_FILE)
       writeSync(this.#descriptor, `${text.padEnd(LINE_BYTES - 1)}\n`, line * LINE_BYTES, 'latin1')
     } catch (error) {
       this.#isOff = true

@@ -2,6 +2,7 @@
 // socket there.
 //
 // All are idempotent producers. When the host ends, however it ends, the next that has to write takes its place.
+
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
@@ -11,6 +12,7 @@ import { DirectoryInUseError as LockedError, lockDirectory } from '../../base/li
 import { listenLocally, localSocketPath } from '../../base/lib/local-sockets.ts'
 import { isWithoutRoom } from '../../base/lib/patient-disk.ts'
 import { isLinux } from '../../base/lib/platform.ts'
+import { PRIVATE_DIRECTORY } from '../../base/lib/private-files.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { loadNative } from '../../base/native/load.ts'
 import { ConnectionError } from '../../client/connection.ts'
@@ -47,7 +49,7 @@ export class SharedDirectory {
     const dir = resolve(options.dir)
     this.#options = { ...options, dir }
     this.#onFailure = onFailure
-    mkdirSync(dir, { recursive: true })
+    mkdirSync(dir, { recursive: true, mode: PRIVATE_DIRECTORY })
     this.#descriptor = isLinux ? openSync(dir, 'r') : null
     this.#socketPath = isLinux ? `/proc/self/fd/${this.#descriptor}/.writers.sock` : localSocketPath(dir, '.socket')
   }

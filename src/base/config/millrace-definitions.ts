@@ -107,7 +107,7 @@ export const MILLRACE_DEFINITIONS = {
     default: '3600000',
     min: 1,
     documentation:
-      'Time-based retention ignores a clock jump larger than this, until the clock has run steadily for the length of the jump or for a day.',
+      'Time-based retention ignores a clock jump larger than this, until the clock has run steadily for the length of the jump or for a day. The same holds for the time for which the node was down.',
   },
   'millrace.scrub.interval.ms': {
     type: 'LONG',
@@ -131,7 +131,7 @@ export const MILLRACE_DEFINITIONS = {
     type: 'PASSWORD',
     default: null,
     documentation:
-      'Bearer token for the console, 16 or more printable characters. Without a login, it is needed for all changes, and for reading when the node is secured, or the listener is not on loopback or is behind a proxy. It may also do everything in the schema registry.',
+      'Bearer token for the console, 16 or more printable characters. Its holder acts as the node, in the schema registry too. If not set, a node that is not secured makes one for the console at each start, and prints it.',
   },
   'millrace.schema.registry.listener': {
     type: 'STRING',

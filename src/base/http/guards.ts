@@ -1,6 +1,6 @@
-// The access checks of the console and the schema registry: the Host header, proxies, cross-site requests and
-// certificates. Pure.
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
+// The access checks of the console and the schema registry: the Host header, cross-site requests and certificates.
+// Pure.
+import type { IncomingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 
@@ -26,16 +26,6 @@ export function isForHost({ host = '' }: IncomingHttpHeaders, hosts: readonly st
 /** Returns the names under which a listener on this loopback address is reached. */
 export function loopbackHosts(host: string): string[] {
   return ['localhost', '127.0.0.1', '[::1]', host.toLowerCase()]
-}
-
-const PROXY_HEADER = /^(?:forwarded|via|x-forwarded-.+|x-real-ip)$/
-
-/**
- * A local proxy connects from loopback, for a client that may be anywhere. By default nginx adds no header, but it uses
- * HTTP/1.0.
- */
-export function isProxied({ headers, httpVersion }: Pick<IncomingMessage, 'headers' | 'httpVersion'>): boolean {
-  return httpVersion === '1.0' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))
 }
 
 /** Pages of other sites must not even make the broker do work. Programs and old browsers do not send this header. */

@@ -15,7 +15,6 @@ const BODY_BYTES_MAX = 64 << 10
 /** A request for the console, as plain data that can be posted to another thread. */
 export interface ConsoleRequest {
   readonly method: string
-  readonly httpVersion: string
   /** The path includes the query string. */
   readonly path: string
   readonly headers: IncomingHttpHeaders
@@ -37,8 +36,9 @@ export interface Console {
 }
 
 export interface HttpOptions extends HttpListener {
-  /** The bearer token that /metrics asks for, if any. */
+  /** Unless the metrics are public, /metrics asks for this bearer token. Without one, it serves nobody. */
   readonly metricsToken: string | null
+  readonly hasPublicMetrics: boolean
   metrics(): Promise<string>
   /** Resolves to one line for each problem, or to none if the node is healthy. */
   health(): Promise<readonly string[]>
@@ -69,7 +69,7 @@ async function serve(options: HttpOptions, request: IncomingMessage, response: S
     if (isBrowser && (path === '/' || `${path}/` === CONSOLE)) return redirect(response, consoleLocation(headers))
   }
   if (method !== 'GET' && method !== 'HEAD') return send(response, 405, 'text/plain', 'GET only\n')
-  const mayRead = options.metricsToken === null || hasToken(headers, options.metricsToken)
+  const mayRead = options.hasPublicMetrics || hasToken(headers, options.metricsToken)
   // Problems name directories and partitions, as metrics do.
   const shown = (problems: readonly string[], summary: string) =>
     mayRead || problems.length === 0 ? problems : [summary]
@@ -78,7 +78,7 @@ async function serve(options: HttpOptions, request: IncomingMessage, response: S
       if (mayRead) return send(response, 200, PROMETHEUS_CONTENT_TYPE, await options.metrics())
       options.onRefused(request.socket.remoteAddress, 'the token for /metrics is missing or wrong')
       response.setHeader('www-authenticate', 'Bearer')
-      return send(response, 401, 'text/plain', 'send millrace.http.metrics.token as a bearer token\n')
+      return send(response, 401, 'text/plain', 'set millrace.http.metrics.token, and send it as a bearer token\n')
     case '/livez':
       return sendVerdict(response, [])
     case '/healthz':
@@ -98,7 +98,7 @@ async function serveConsole(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const { method = '', url: path = '', httpVersion, headers } = request
+  const { method = '', url: path = '', headers } = request
   const body = await bodyOf(request, BODY_BYTES_MAX)
   if (body === null) {
     response.setHeader('connection', 'close')
@@ -106,7 +106,6 @@ async function serveConsole(
   }
   const result = await pages.respond({
     method,
-    httpVersion,
     path,
     headers,
     body: body.toString(),

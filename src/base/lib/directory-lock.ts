@@ -4,11 +4,13 @@
 // needs a file system with locks, and on Linux the add-on. The other is a listening socket, named for the directory's
 // device and inode. It always works, but only within one network namespace. Both are released when the process ends,
 // however it ends.
+
 import { closeSync, constants, openSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { DiskError } from './env.ts'
 import { listenLocally, localSocketPath } from './local-sockets.ts'
 import { isMacos, isWindows } from './platform.ts'
+import { PRIVATE_FILE } from './private-files.ts'
 import { settleNames } from './real-env.ts'
 
 export class DirectoryInUseError extends Error {
@@ -70,7 +72,7 @@ function lockPath(path: string, lockFile: LockFile, purpose: string): number | n
   const file = `${path}/${purpose}.lock`
   let descriptor: number | null = null
   try {
-    descriptor = openSync(file, 'a')
+    descriptor = openSync(file, 'a', PRIVATE_FILE)
     lockFile(descriptor)
     return descriptor
   } catch (error) {
@@ -86,7 +88,7 @@ function lockPath(path: string, lockFile: LockFile, purpose: string): number | n
 function openExclusively(path: string, purpose: string): number | null {
   const file = `${path}/${purpose}.lock`
   try {
-    return openSync(file, constants.O_RDONLY | constants.O_CREAT | (constants.O_NONBLOCK ?? 0) | O_EXLOCK)
+    return openSync(file, constants.O_RDONLY | constants.O_CREAT | (constants.O_NONBLOCK ?? 0) | O_EXLOCK, PRIVATE_FILE)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'EAGAIN' || code === 'EBUSY') throw inUse(path)

@@ -34,8 +34,6 @@ export class DryRunDisk implements Disk {
     return new DryRunFile(path, isThere ? await this.#disk.open(path, 'read') : null, this.#truncations)
   }
 
-  async makePrivate(): Promise<void> {}
-
   async list(path: string): Promise<string[]> {
     const names = (await this.#disk.exists(path)) ? await this.#disk.list(path) : []
     const made = [...this.#made].filter((each) => dirname(each) === path).map((each) => each.slice(path.length + 1))

@@ -30,10 +30,8 @@ export interface Random {
  * Errors: a call rejects with a `DiskError` that names the operation and the path. A failed fsync is never retried.
  */
 export interface Disk {
-  /** With `isPrivate`, only this process's user may read a file that the call creates, whatever the umask is. */
-  open(path: string, mode: OpenMode, isPrivate?: boolean): Promise<DiskFile>
-  /** Takes all rights on a file or a directory from other users. */
-  makePrivate(path: string): Promise<void>
+  /** Only this process's user may read a file or a directory that is created here, whatever the umask is. */
+  open(path: string, mode: OpenMode): Promise<DiskFile>
   /** Returns the sorted names, not paths, of the directory's entries. */
   list(path: string): Promise<string[]>
   exists(path: string): Promise<boolean>

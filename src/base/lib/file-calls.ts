@@ -4,6 +4,7 @@
 import * as fs from 'node:fs'
 import { lstat, mkdir, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
 import { promisify } from 'node:util'
+import { PRIVATE_DIRECTORY } from './private-files.ts'
 
 export type FileStatus = Pick<fs.Stats, 'size' | 'blocks' | 'mode' | 'nlink' | 'mtimeMs'>
 export type FileSystemStatus = Pick<fs.StatsFs, 'type' | 'bsize' | 'blocks' | 'bfree' | 'bavail'> & {
@@ -25,6 +26,7 @@ export interface FileCalls {
   lstat(path: string): Promise<FileStatus>
   statfs(path: string): Promise<FileSystemStatus>
   readdir(path: string): Promise<string[]>
+  /** The directory is private. */
   mkdir(path: string): Promise<void>
   rename(from: string, to: string): Promise<void>
   /** Removes a file, or a directory with its contents. It need not exist. */
@@ -49,7 +51,7 @@ export const nodeFiles: FileCalls = {
   lstat,
   statfs,
   readdir,
-  mkdir,
+  mkdir: (path) => mkdir(path, PRIVATE_DIRECTORY),
   rename,
   remove: (path) => rm(path, { recursive: true, force: true }),
 }

@@ -45,12 +45,8 @@ export class PatientDisk implements Disk {
     return this.#waiting > 0
   }
 
-  open(path: string, mode: OpenMode, isPrivate?: boolean): Promise<DiskFile> {
-    return this.whenRoom(async () => new PatientFile(this, await this.#disk.open(path, mode, isPrivate)))
-  }
-
-  makePrivate(path: string): Promise<void> {
-    return this.#disk.makePrivate(path)
+  open(path: string, mode: OpenMode): Promise<DiskFile> {
+    return this.whenRoom(async () => new PatientFile(this, await this.#disk.open(path, mode)))
   }
 
   list(path: string): Promise<string[]> {

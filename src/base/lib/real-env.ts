@@ -1,12 +1,14 @@
 // Implements `Env` with the machine's clock, randomness and files (see env.ts).
+
 import { randomBytes, randomFillSync } from 'node:crypto'
 import { constants } from 'node:fs'
-import { access, chmod, mkdir, stat } from 'node:fs/promises'
+import { access, mkdir } from 'node:fs/promises'
 import type { DirectoryTurns } from './directory-turns.ts'
 import type { Clock, Disk, Env, OpenMode, Random } from './env.ts'
 import { type FileCalls, nodeFiles } from './file-calls.ts'
 import { spaceOf } from './file-system-space.ts'
 import { isWindows } from './platform.ts'
+import { PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { isScratch } from './scratch-paths.ts'
 import { setTimeout } from './timers.ts'
@@ -20,10 +22,6 @@ const FLAGS: Record<OpenMode, (string | number)[]> = {
   new: ['wx+'],
   direct: [O_RDWR | O_CREAT | O_DIRECT, O_RDWR | O_CREAT],
 }
-/** The umask takes rights from these modes, and adds none. */
-const SHARED_FILE = 0o666
-const PRIVATE_FILE = 0o600
-const OF_OTHER_USERS = 0o077
 
 /** Returns the calls that a path needs. */
 type CallsFor = (path: string) => FileCalls
@@ -59,13 +57,13 @@ export const realRandom: Random = {
 }
 
 const diskWith = (callsFor: CallsFor): Disk => ({
-  async open(path, mode, isPrivate = false) {
+  async open(path, mode) {
     const calls = callsFor(path)
     let failure: unknown
     // A direct write waits for the disk.
     for (const flags of FLAGS[mode === 'direct' && isScratch(path) ? 'write' : mode]) {
       try {
-        return new RealFile(path, await calls.open(path, flags, isPrivate ? PRIVATE_FILE : SHARED_FILE), calls)
+        return new RealFile(path, await calls.open(path, flags, PRIVATE_FILE), calls)
       } catch (error) {
         failure = error
         const code = codeOf(error)
@@ -73,12 +71,6 @@ const diskWith = (callsFor: CallsFor): Disk => ({
       }
     }
     throw diskError('open', path, failure)
-  },
-  async makePrivate(path) {
-    await attempt('chmod', path, async () => {
-      const { mode } = await stat(path)
-      if ((mode & OF_OTHER_USERS) !== 0) await chmod(path, mode & ~OF_OTHER_USERS)
-    })
   },
   async list(path) {
     return (await attempt('list', path, () => callsFor(path).readdir(path))).sort()
@@ -143,7 +135,7 @@ async function makeWithParents(calls: FileCalls, path: string): Promise<void> {
     await calls.mkdir(path)
   } catch (error) {
     const code = codeOf(error)
-    if (code === 'ENOENT') await mkdir(path, { recursive: true })
+    if (code === 'ENOENT') await mkdir(path, { recursive: true, mode: PRIVATE_DIRECTORY })
     else if (code !== 'EEXIST') throw error
   }
 }

@@ -40,11 +40,10 @@ const PAUSE_MS_MAX = 100
 export function onWindows(disk: Disk): Disk {
   return {
     ...disk,
-    open: (path, mode, isPrivate) => open(disk, path, mode, isPrivate),
+    open: (path, mode) => open(disk, path, mode),
     list: (path) => list(disk, path),
     rename: (from, to) => rename(disk, from, to),
     remove: (path) => remove(disk, path),
-    makePrivate: async () => undefined,
     syncDirectory: async () => undefined,
   }
 }
@@ -63,8 +62,8 @@ export async function finishChanges(disk: Disk, home: string): Promise<void> {
   }
 }
 
-async function open(disk: Disk, path: string, mode: OpenMode, isPrivate?: boolean): Promise<DiskFile> {
-  const file = await patiently(() => disk.open(path, mode, isPrivate), ['EBUSY'])
+async function open(disk: Disk, path: string, mode: OpenMode): Promise<DiskFile> {
+  const file = await patiently(() => disk.open(path, mode), ['EBUSY'])
   if (mode === 'read') file.sync = () => flush(disk, path)
   return file
 }

@@ -43,9 +43,10 @@ export async function processMetrics(): Promise<Family[]> {
   ]
 }
 
-export function buildInfo(): Family {
-  const labels = { version: installedPackage().version, node: process.version }
-  return gauge('build_info', 'Always 1. The labels give the versions of millrace and Node.js.', [{ labels, value: 1 }])
+export function buildInfo(clusterId: string): Family {
+  const labels = { version: installedPackage().version, node: process.version, cluster_id: clusterId }
+  const help = 'Always 1. The labels give the versions of millrace and Node.js, and the id of the cluster.'
+  return gauge('build_info', help, [{ labels, value: 1 }])
 }
 
 /** An unknown value is NaN, and yields no sample. */

@@ -22,8 +22,17 @@ export function casBehind(certificate: Uint8Array, truststore: string): string[]
   return (issuer === undefined ? all : [issuer]).map(({ id }) => id)
 }
 
+/** One listener may still trust a CA that another has given up. */
+export function listenerCa(listenerName: string, id: string): string {
+  return `${listenerName} ${id}`
+}
+
+export function caIdsOf(truststore: string): string[] {
+  return casOf(truststore).map(({ id }) => id)
+}
+
 export function hasAllCas(truststore: string, ids: readonly string[]): boolean {
-  const present = new Set(casOf(truststore).map(({ id }) => id))
+  const present = new Set(caIdsOf(truststore))
   return ids.every((id) => present.has(id))
 }
 

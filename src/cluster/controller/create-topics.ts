@@ -9,7 +9,6 @@ import { METADATA_TOPIC } from '../../base/model/ids.ts'
 import { isInternalTopic, isListedAsInternal } from '../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
-import { SHORT_TOPIC } from '../metadata/short-topics.ts'
 import {
   type Assignment,
   automaticAssignment,
@@ -18,6 +17,7 @@ import {
   usableBrokers,
   validateManualAssignment,
 } from './assignment.ts'
+import { SHORT_TOPIC } from './balance/short-topics.ts'
 import type { ApiError, CommandOf, CreatedTopic, NewTopic, ResultOf } from './commands.ts'
 import { minIsrFallbackFor } from './configs/min-isr-fallback.ts'
 import { protectionByDefault, validateProtecting } from './deletion-protection.ts'
@@ -188,7 +188,9 @@ function assignmentOf(state: ControllerState, topic: NewTopic, plan: Plan): Assi
   return automaticAssignment(state, plan.firstPosition + plan.partitionCount, count, factor)
 }
 
-/** Returns null if nobody has chosen a replication factor. The default of users' topics is not that of internal ones. */
+/**
+ * Returns null if nobody has chosen a replication factor. The default of users' topics is not that of internal ones.
+ */
 function chosenFactor({ settings }: ControllerState, { name, replicationFactor }: NewTopic): number | null {
   if (replicationFactor !== DEFAULT) return replicationFactor
   return isListedAsInternal(name) ? null : settings.replicationFactorDefault

@@ -3,8 +3,8 @@
 import { INTEGER, separated, TypedState, WORD } from './typed-state.ts'
 
 /**
- * The value is a leader epoch and a log start offset. Only the records of that epoch and earlier ones are deleted, since
- * a later leader with a shorter log uses the offsets again.
+ * The value is a leader epoch and a log start offset. Only the records of that epoch and earlier ones are deleted,
+ * since a later leader with a shorter log uses the offsets again.
  */
 export const MISSED_DELETION = new TypedState({
   name: 'millrace.deleted.<topicId>.<partition>',

@@ -42,8 +42,8 @@ export class SecurityImage {
   readonly quotas = new Map<string, EntityQuotas>()
   /** It rises with every change of a quota. */
   quotasVersion = 0
-  /** It rises with every token that is removed. */
-  removedTokenCount = 0
+  /** It rises with every token and every user that is removed. */
+  removalCount = 0
   /** It caches `iterationsOf`. */
   private readonly iterations = new Map<number, readonly number[]>()
 
@@ -61,14 +61,14 @@ export class SecurityImage {
         break
       case 'RemoveUserScramCredentialRecord':
         this.users.get(record.name)?.delete(record.mechanism)
-        if (this.users.get(record.name)?.size === 0) this.users.delete(record.name)
+        if (this.users.get(record.name)?.size === 0 && this.users.delete(record.name)) this.removalCount++
         break
       case 'DelegationTokenRecord':
         this.tokens.set(record.tokenId, record)
         break
       case 'RemoveDelegationTokenRecord':
         this.tokens.delete(record.tokenId)
-        this.removedTokenCount++
+        this.removalCount++
         break
       case 'ClientQuotaRecord':
         this.setQuota(record)

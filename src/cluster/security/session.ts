@@ -19,7 +19,7 @@ export class Session {
   #isByToken = false
   /** It is missing on a listener without TLS and SASL. */
   proof: Proof | undefined
-  /** The client has been logged out, or its token or signing key is gone. It may send no further request. */
+  /** The client has been logged out, or its user, token, signing key or CA is gone. It may send no further request. */
   isEnded = false
   /** As Kafka shows it: "/127.0.0.1". */
   readonly clientHost: string

@@ -1,12 +1,21 @@
 // Opens the session of each connection, as its listener's security demands, and gives its login the secrets to check.
 // It also says which sessions have ended. Each thread has one.
+
 import type { ListenerSecurity } from '../../base/config/security/security-settings.ts'
 import type { Clock, Random } from '../../base/lib/env.ts'
 import type { Proof } from '../../base/model/caller.ts'
+import { passwordIdOf, scramMechanism } from '../../base/model/scram.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
-import { type Credentials, type Identity, type JwtVerdict, LoginError } from '../../base/sasl/server/exchange.ts'
+import {
+  type Credentials,
+  type Identity,
+  identityOfJwt,
+  type JwtVerdict,
+  LoginError,
+} from '../../base/sasl/server/exchange.ts'
 import { httpLogin } from '../../base/sasl/server/http-login.ts'
 import { Login, type LoginResult } from '../../base/sasl/server/login.ts'
+import { listenerCa } from '../../base/tls/client-cas.ts'
 import { decoyKeyOf } from '../metadata/decoy-key.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { isLoggedOut, isOutdated, logoutCountOf } from '../metadata/logouts.ts'
@@ -41,6 +50,12 @@ export interface SessionsOptions {
   readonly random: Random
 }
 
+export type LoginName = { readonly mechanism: string; readonly username: string } | { readonly token: string }
+
+export interface Grounds extends Pick<Identity, 'expiresAtMs'> {
+  readonly proof: Proof
+}
+
 type Failure = Pick<LoginError, 'message' | 'user'>
 
 export class Sessions {
@@ -52,6 +67,11 @@ export class Sessions {
 
   constructor(options: SessionsOptions) {
     this.#options = options
+  }
+
+  /** It changes with every ACL. */
+  get aclsVersion(): number {
+    return this.#image?.security.acls.version ?? 0
   }
 
   /** A login that begins now has this in its proof. */
@@ -66,7 +86,7 @@ export class Sessions {
 
   follow(image: MetadataImage): void {
     this.#image = image
-    const endingsOf = () => logoutCountOf(image) + image.security.removedTokenCount
+    const endingsOf = () => logoutCountOf(image) + image.security.removalCount
     let endings = endingsOf()
     const batchApplied = () => {
       if (endings === endingsOf()) return
@@ -76,7 +96,7 @@ export class Sessions {
     if (Object.keys(this.#options.listeners).some((name) => this.isSecured(name))) image.listen({ batchApplied })
   }
 
-  /** `keyIds` are all signing keys that the providers have withdrawn. */
+  /** `keyIds` are all signing keys that the providers have withdrawn, and all CAs that have left a truststore. */
   withdrawKeys(keyIds: readonly string[]): void {
     this.#withdrawnKeys = new Set(keyIds)
     for (const listener of this.#listeners) listener()
@@ -84,8 +104,10 @@ export class Sessions {
 
   /** Marks the session if it has ended, and returns whether it has. A changed password ends none, as in Kafka. */
   checkEnded(session: Session): boolean {
-    const { principal, proof, isEnded } = session
-    const reason = isEnded || proof === undefined ? null : this.#whyEnded(principal, proof)
+    const { principal, proof, isEnded, listenerName } = session
+    if (isEnded || proof === undefined) return isEnded
+    const lacksCa = proof.cas?.some((id) => this.#withdrawnKeys.has(listenerCa(listenerName, id)))
+    const reason = lacksCa ? 'its CA has left the truststore' : this.#whyEnded(principal, proof)
     if (reason !== null) {
       session.isEnded = true
       this.#options.audit.allowed(session, {}, `a connection of ${shown(principal)} ends, because ${reason}`)
@@ -96,6 +118,27 @@ export class Sessions {
   /** Whether a login over HTTP still stands. It has no connection, so a changed password ends it too. */
   isCurrent(principal: string, proof: Proof): boolean {
     return this.#whyEnded(principal, proof) === null && !(this.#image && isOutdated(this.#image, principal, proof))
+  }
+
+  /**
+   * Returns what a login that begins now with this user's password or with this bearer token would rest on. It checks
+   * no password. The console asks before it logs in over a connection, which tells it none of this.
+   */
+  async groundsOf(listenerName: string, login: LoginName): Promise<Grounds> {
+    const { scramKeysOf, verifyJwt } = this.#credentialsOf(listenerName)
+    const logouts = this.logoutCount
+    if ('token' in login) {
+      const verdict = await verifyJwt(login.token)
+      const { credential, expiresAtMs = 0 } = 'problem' in verdict ? {} : identityOfJwt(verdict)
+      return { proof: { logouts, credential }, expiresAtMs }
+    }
+    const mechanism = scramMechanism(login.mechanism)
+    if (mechanism === undefined) return { proof: { logouts }, expiresAtMs: null }
+    const keys = await scramKeysOf(login.username, mechanism)
+    return {
+      proof: { logouts, credential: { type: 'password', id: keys ? passwordIdOf(keys) : '' } },
+      expiresAtMs: null,
+    }
   }
 
   hasTls(listenerName: string): boolean {
@@ -163,6 +206,8 @@ export class Sessions {
     if (credential?.type === 'signing-key' && this.#withdrawnKeys.has(credential.id))
       return 'its signing key is withdrawn'
     if (image === null) return null
+    if (credential?.type === 'password' && !image.security.users.has(principal.slice('User:'.length)))
+      return 'its user is deleted'
     // A token's life may have been shortened since the login.
     const endMs =
       credential?.type === 'token' ? (image.security.tokens.get(credential.id)?.expirationTimestamp ?? 0) : null

@@ -17,11 +17,9 @@ export function identifyClient(
 ): KnownIdentity | string {
   const { tls, sasl } = settings.security.listeners[listenerName]!
   const { atBegin, now } = truststores
-  if (certificate !== null && atBegin !== now && !hasAllCas(now, casBehind(certificate, atBegin)))
+  const cas = certificate === null ? undefined : casBehind(certificate, atBegin)
+  if (cas !== undefined && atBegin !== now && !hasAllCas(now, cas))
     return 'a CA has left the truststore during the handshake'
-  // Only the requests about delegation tokens ask for the CAs.
-  const needsCas = certificate !== null && Boolean(settings['delegation.token.secret.key'])
-  const cas = needsCas ? casBehind(certificate, atBegin) : undefined
   if (sasl !== null) return { cas }
   const principal = principalOf(certificate, tls!.principalRules)
   return principal === null

@@ -1,5 +1,6 @@
 // AlterUserScramCredentials (key 51), version 0 (KIP-554). Runs on the control thread. The client sends a salted
-// password, and the metadata keeps only the keys that follow from it. Connections that have logged in stay open.
+// password, and the metadata keeps only the keys that follow from it. A user's connections outlast a new password, and
+// end with the user: see cluster/security/sessions.ts.
 
 import { Operation } from '../../base/model/acl.ts'
 import { scramMechanism } from '../../base/model/scram.ts'

@@ -144,7 +144,6 @@ export interface ControlContext extends RequestContext {
     readonly secrets: TokenSecrets
     readonly lifetimeMsMax: number
     readonly renewalMs: number
-    truststoreOf(listenerName: string): string
   } | null
   readonly producerIds: ProducerIdPool
   readonly brokerConfigs: readonly BrokerConfig[]

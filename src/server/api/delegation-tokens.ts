@@ -7,7 +7,6 @@ import { Operation, ResourceType } from '../../base/model/acl.ts'
 import { changeItem } from '../../base/model/audited-change.ts'
 import { ANONYMOUS } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { hasAllCas } from '../../base/tls/client-cas.ts'
 import {
   type CreateDelegationTokenRequest,
   createDelegationTokenCodec,
@@ -166,11 +165,9 @@ function notCreated(request: CreateDelegationTokenRequest, context: ForwardingCo
   return { errorCode, ...principalsOf(ownershipOf(request, context)), ...times, tokenId: '', hmac: new Uint8Array(0) }
 }
 
-function isProven({ caller, image, tokens }: ForwardingContext): boolean {
-  const { principal, isByToken, proof, listenerName } = caller
+function isProven({ caller, image }: ForwardingContext): boolean {
+  const { principal, isByToken, proof } = caller
   if (principal === ANONYMOUS || isByToken === true) return false
-  if (proof?.cas !== undefined && tokens !== null && !hasAllCas(tokens.truststoreOf(listenerName), proof.cas))
-    return false
   return proof === undefined || !isOutdated(image, principal, proof)
 }
 

@@ -25,6 +25,7 @@ import { ControllerListeners } from './control/controller-listeners.ts'
 import { planeOptions } from './control/plane-options.ts'
 import { SnapshotThread } from './control/snapshot-thread.ts'
 import { DataDirectories } from './directories/data-directories.ts'
+import { restrictDirectories } from './directories/private-files.ts'
 import { MetricsPort } from './http/metrics-port.ts'
 import type { BoundListener } from './listeners.ts'
 import { NodeLogLevel } from './log-level.ts'
@@ -77,6 +78,7 @@ class ControllerNode implements RunningNode {
     return this.#listeners?.bound ?? []
   }
 
+  readonly consoleUrl = null
   readonly schemaRegistryUrl = null
 
   get httpPort(): number | null {
@@ -97,6 +99,7 @@ class ControllerNode implements RunningNode {
     for (const mended of await mendIdentities(this.#env.disk, [path], settings['node.id'])) onMended(mended)
     const directories = await DataDirectories.open(this.#env, [path], settings['node.id'], native, false)
     warnOfMetadataElsewhere(settings, path, this.#log)
+    await restrictDirectories([path], this.#log)
     this.#directories = directories
     directories.onFatal = this.#fail
     const linesMax = settings['millrace.log.client.lines.max']

@@ -32,7 +32,6 @@ import { nodeLoadOf } from '../../base/observe/load.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
 import { isUnknownConfig } from '../../cluster/metadata/notices.ts'
-import { restrictMetadata } from '../../cluster/raft/store/private-files.ts'
 import { untornTopicsOf } from '../../storage/shard-storage/recovery/last-run.ts'
 import type { RequestFaults } from '../net/requests.ts'
 import { LeaseMemory } from '../shard/produce/lease-memory.ts'
@@ -48,6 +47,7 @@ import { SnapshotThread } from './control/snapshot-thread.ts'
 import { BrokerRun } from './directories/broker-run.ts'
 import type { DataDirectories, DataDirectory } from './directories/data-directories.ts'
 import { openDirectories } from './directories/open-directories.ts'
+import { restrictDirectories } from './directories/private-files.ts'
 import { requireOwnPaths } from './directories/shared-paths.ts'
 import { Strays } from './directories/strays.ts'
 import type { EngineBroker } from './engine-broker.ts'
@@ -238,6 +238,10 @@ export class LocalBroker implements EngineBroker {
 
   get httpPort(): number | null {
     return this.#services.http?.server?.port ?? null
+  }
+
+  get consoleUrl(): string | null {
+    return this.#services.http?.consoleUrl ?? null
   }
 
   get schemaRegistryUrl(): string | null {
@@ -482,7 +486,7 @@ export class LocalBroker implements EngineBroker {
       onUncleanElection: (what) => this.#log.warn(what),
     })
     this.#plane = plane
-    await restrictMetadata(this.#env.disk, metadata.path, settings['log.dirs'], (what) => this.#log.warn(what))
+    await restrictDirectories([metadata.path, ...settings['log.dirs']], this.#log)
     this.#relocations = new NodeRelocations({
       env: this.#env,
       crc32c: this.#native.crc32c,

@@ -9,6 +9,8 @@ export interface RunningNode {
   readonly listeners: readonly BoundListener[]
   /** The port of /metrics and /healthz, or null if there is none. */
   readonly httpPort: number | null
+  /** The URL of the console, with the token if the node has made one. It is null if there is no console. */
+  readonly consoleUrl: string | null
   /** The URL of the schema registry, or null if there is none. */
   readonly schemaRegistryUrl: string | null
   /** Resolves with the error that ended the node. It stays pending after `shutDown` and `abandon`. */

@@ -16,7 +16,7 @@ const run = (line: string, ...input: string[]) => millrace(line, bootstrap, { in
 const words = (lines: readonly string[]) => lines.map((line) => line.replace(/ +/g, ' '))
 const rowsOf = async (group: string) => words(await run(`group describe ${group}`)).slice(2)
 const get = async <Body>(path: string): Promise<Body> =>
-  JSON.parse((await send(broker.httpPort, `/console/api/${path}`)).text)
+  JSON.parse((await send(broker.httpPort, `/console/api/${path}`, { headers: broker.consoleHeaders })).text)
 
 beforeAll(async () => {
   broker = await TestBroker.start({

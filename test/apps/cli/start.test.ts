@@ -24,6 +24,7 @@ function stage(options: { startFails?: Error; shutDownFails?: Error; endpoints?:
   const broker: RunningNode = {
     listeners: options.endpoints ?? [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 9092 }],
     httpPort: null,
+    consoleUrl: null,
     schemaRegistryUrl: null,
     failed,
     counters: () => [],

@@ -1,9 +1,10 @@
 // The console of a running broker, over HTTP.
-import { connect } from 'node:net'
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Messages } from '../../../src/apps/console/records/responses.ts'
 import type { ConfigRow, GroupResponse, Page, TopicRow } from '../../../src/apps/console/responses.ts'
 import { batchOf } from '../../kit/batches.ts'
+import { AUTHORIZER_SETTINGS } from '../../kit/certificates.ts'
 import { createTopic, produce } from '../../kit/client.ts'
 import { commit, findCoordinators } from '../../kit/group-client.ts'
 import { bearer, type RequestOptions, send } from '../../kit/http.ts'
@@ -29,7 +30,8 @@ describe('on loopback', () => {
   })
   afterAll(() => broker.destroy())
 
-  const get = (path: string, requested?: RequestOptions) => send(broker.httpPort, `/console/${path}`, requested)
+  const get = (path: string, requested?: RequestOptions) =>
+    send(broker.httpPort, `/console/${path}`, { headers: BEARER, ...requested })
   const json = async <Value>(path: string): Promise<Value> => {
     const { status, text } = await get(`api/${path}`)
     expect([status, text]).toEqual([200, expect.anything()])
@@ -101,29 +103,20 @@ describe('on loopback', () => {
     expect((await get('api/access')).status).toBe(200)
   })
 
-  test('a foreign Host header and cross-site requests are rejected', async () => {
-    const host = `evil.example:${broker.httpPort}`
-    expect((await get('api/topics', { headers: { host } })).status).toBe(421)
-    expect((await get('', { headers: { host } })).status).toBe(421)
-    expect((await get('api/topics', { headers: { 'sec-fetch-site': 'cross-site' } })).status).toBe(403)
-    expect((await send(broker.httpPort, '/metrics', { headers: { host } })).status).toBe(200)
+  test('cross-site requests are rejected', async () => {
+    expect((await get('api/topics', { headers: { ...BEARER, 'sec-fetch-site': 'cross-site' } })).status).toBe(403)
   })
 
-  test('through a proxy only the page is served without the token, and everything with it', async () => {
+  test('only the page is served without the token, wherever a request seems to come from', async () => {
     for (const host of [`127.0.0.1:${broker.httpPort}`, 'kafka.example.com']) {
-      for (const mark of ['x-forwarded-for', 'x-real-ip', 'forwarded', 'via']) {
-        const headers = { host, [mark]: '203.0.113.7' }
+      for (const headers of [{ host }, { host, 'x-forwarded-for': '203.0.113.7' }]) {
         expect((await get('', { headers })).status).toBe(200)
-        for (const path of ['api/access', 'api/messages?topic=orders']) {
-          expect((await get(path, { headers })).status, `${host} ${mark}`).toBe(401)
-          expect((await get(path, { headers: { ...headers, ...BEARER } })).status, `${host} ${mark}`).toBe(200)
+        for (const path of ['api/access', 'api/load', 'api/messages?topic=orders']) {
+          expect((await get(path, { headers })).status, host).toBe(401)
+          expect((await get(path, { headers: { ...headers, ...BEARER } })).status, host).toBe(200)
         }
       }
     }
-    // This is all that nginx sends by default.
-    const socket = connect(broker.httpPort, '127.0.0.1').setEncoding('utf8')
-    socket.write(`GET /console/api/topics HTTP/1.0\r\nHost: 127.0.0.1:${broker.httpPort}\r\n\r\n`)
-    expect((await socket.toArray()).join('')).toMatch(/^HTTP\/1.1 401/)
   })
 
   test('deep JSON is rejected', async () => {
@@ -152,20 +145,25 @@ describe('on loopback', () => {
   })
 })
 
-test('a listener that is open to the network requires the token', async () => {
-  // The address is loopback, but the broker does not recognize this spelling, and so treats it as reachable by others.
-  const listener = { 'millrace.http.listener': '127.1:0' }
-  const broker = await TestBroker.start({ 'millrace.shards': 1, ...listener })
+test('a node without a token makes one at each start, unless it is secured', async () => {
+  const listener = { 'millrace.http.listener': '127.0.0.1:0' }
+  const broker = await TestBroker.start(listener, 'here')
   try {
     const status = async (path: string, headers = {}) => (await send(broker.httpPort, path, { headers })).status
-    expect(await status('/console/')).toBe(200)
-    expect(await status('/console/api/topics')).toBe(401)
-    expect(await status('/console/api/load', BEARER)).toBe(401)
-    expect(await status('/metrics')).toBe(200)
-    expect(await status('/healthz')).toBe(200)
-    await broker.restart({ ...listener, 'millrace.http.token': TOKEN })
-    expect(await status('/console/api/topics')).toBe(401)
-    expect(await status('/console/api/topics', BEARER)).toBe(200)
+    const statuses = (...paths: string[]) => Promise.all(paths.map((path) => status(path)))
+    const first = broker.consoleHeaders
+    expect(await statuses('/console/', '/console/api/topics', '/metrics')).toEqual([200, 401, 200])
+    expect(await status('/console/api/topics', first)).toBe(200)
+    await broker.restart(listener)
+    expect(await status('/console/api/topics', first)).toBe(401)
+    expect(await status('/console/api/topics', broker.consoleHeaders)).toBe(200)
+
+    const secured = { ...listener, ...AUTHORIZER_SETTINGS }
+    await broker.restart(secured)
+    expect(JSON.parse((await send(broker.httpPort, '/console/api/login')).text)).toEqual({ methods: [] })
+    expect(await statuses('/console/api/topics', '/metrics', '/healthz')).toEqual([401, 401, 200])
+    await broker.restart({ ...secured, 'millrace.http.metrics.public': true })
+    expect(await statuses('/console/api/topics', '/metrics')).toEqual([401, 200])
   } finally {
     await broker.destroy()
   }

@@ -20,7 +20,7 @@ beforeAll(async () => {
 afterAll(() => log.close().finally(() => broker.destroy()))
 
 async function api(path: string, body?: object) {
-  const options = body && { headers: bearer(TOKEN), body: JSON.stringify(body) }
+  const options = { headers: bearer(TOKEN), ...(body && { body: JSON.stringify(body) }) }
   const { status, text } = await send(broker.httpPort, `/console/api/${path}`, options)
   return { status, ...JSON.parse(text) }
 }

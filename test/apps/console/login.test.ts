@@ -118,7 +118,7 @@ test("a user sees only what the user's ACLs allow, whatever another has just fet
     total: 2,
     problems: ['sizes are not shown: this user may not describe the cluster'],
   })
-  expect((await api(alice, 'access')).body).toMatchObject({ user: 'alice', mayChange: true })
+  expect((await api(alice, 'access')).body).toMatchObject({ user: 'alice' })
   expect((await api(alice, 'messages?topic=hers')).body.messages).toMatchObject([{ value: { text: 'in hers' } }])
   for (const group of ['her-readers', 'others']) {
     await retry(async () =>
@@ -188,11 +188,28 @@ test('a session ends when its password no longer logs in', async () => {
   const carol = await logIn({ user: 'carol', password: 'her-first-password' })
   expect(await topicsSeenBy(carol)).toEqual([])
   await setScramPassword(client, 'carol', 'her-second-password')
-  // Other users push hers out of the workspaces, as half a minute would.
-  for (let i = 0; i < WORKSPACES_MAX; i++) await topicsSeenBy(await logIn({ jwt: issuer.issue(`user-${i}`) }))
   expect((await api(carol, 'topics')).status).toBe(401)
   await logIn({ user: 'carol', password: 'her-second-password' })
   expect((await api(carol, 'access')).status).toBe(401)
+})
+
+test("a deleted administrator's session cannot create the account again", async () => {
+  await createAcls(client, [aclOf('dora', Operation.Alter, Cluster, CLUSTER_NAME)])
+  const account = { user: 'dora', password: 'her-own-password' }
+  expect((await api(admin, 'add-user', account)).status).toBe(200)
+  const dora = await logIn(account)
+  expect((await api(dora, 'users')).status).toBe(200)
+  expect((await api(admin, 'delete-user', { user: 'dora' })).status).toBe(200)
+  expect((await api(dora, 'add-user', account)).status).toBe(401)
+})
+
+test('a list loses a topic as soon as its ACL is removed', async () => {
+  const acl = { principal: 'User:erin', operation: 'Describe', resourceType: 'Topic', resourceName: 'hidden' }
+  expect((await api(admin, 'add-acl', acl)).status).toBe(200)
+  const erin = await logIn({ jwt: issuer.issue('erin') })
+  expect(await topicsSeenBy(erin)).toEqual(['hidden'])
+  expect((await api(admin, 'remove-acl', acl)).status).toBe(200)
+  expect(await topicsSeenBy(erin)).toEqual([])
 })
 
 test('a workspace with credentials is replaced in time, however busy, and closes after its last request', async () => {

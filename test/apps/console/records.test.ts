@@ -29,7 +29,7 @@ beforeAll(async () => {
 afterAll(() => broker.destroy())
 
 async function api(path: string, body?: object, headers: Record<string, string> = bearer(TOKEN)) {
-  const options = body && { headers, body: JSON.stringify(body) }
+  const options = { headers, ...(body && { body: JSON.stringify(body) }) }
   const { status, text } = await send(broker.httpPort, `/console/api/${path}`, options)
   return { status, ...JSON.parse(text) }
 }

@@ -6,7 +6,7 @@ const NOW_MS = 1_700_000_000_000
 const credentials = { mechanism: 'PLAIN', username: 'alice', password: 'her-own-password' } as const
 
 const stateWith = (slots: number) => ({ key: randomBytes(32), slots: new SharedArrayBuffer(slots * 16) })
-const loginOf = (user: string) => ({ user, credentials, logouts: 0 })
+const loginOf = (user: string) => ({ user, credentials, proof: { logouts: 0 }, credentialsExpireAtMs: null })
 
 test('a session outlives its thread, but not its time or its process', () => {
   const state = stateWith(4)
@@ -48,4 +48,14 @@ test("one user's logins end only that user's sessions, unless another has more",
   const users = ['a', 'b', 'b', 'b', ...Array(50).fill('c')]
   const tokens = users.map((user, i) => sessions.begin(loginOf(user), NOW_MS + i).token)
   expect(tokens.flatMap((token) => sessions.of(token, NOW_MS)?.user ?? [])).toEqual(['a', 'b', 'c', 'c'])
+})
+
+test('a session ends with its access token', () => {
+  const sessions = new Sessions(stateWith(4))
+  const { token, expiresAtMs } = sessions.begin({ ...loginOf('alice'), credentialsExpireAtMs: NOW_MS + 5 }, NOW_MS)
+  expect([expiresAtMs, sessions.of(token, NOW_MS + 4)?.user, sessions.of(token, NOW_MS + 5)]).toEqual([
+    NOW_MS + 5,
+    'alice',
+    null,
+  ])
 })

@@ -1,7 +1,9 @@
 // These tests cover the engine alone: listeners, forwarding, and several processes that log to one directory.
+
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { AUTHORIZER_SETTINGS } from '../../kit/certificates.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
+import { bearerOfUrl } from '../../kit/http.ts'
 import { killNodes, NodeProcess } from '../../kit/node-process.ts'
 import { freePort } from '../../kit/ports.ts'
 import { hasProgram, runToEnd } from '../../kit/run.ts'
@@ -31,7 +33,8 @@ test.runIf(hasProgram('kcat'))(
     await runToEnd(['kcat', '-b', engine.bootstrap!, '-P', '-t', 'lines'], { input: 'kcat\n' })
     expect(await runToEnd(['kcat', '-b', engine.bootstrap!, '-C', '-eq', '-t', 'lines'])).toBe('0\n1\nkcat\n')
     expect(await valuesIn(topic)).toEqual(['0', '1', 'kcat'])
-    expect(await (await fetch(`http://${http}/console/api/topics`)).text()).toContain('"lines"')
+    const headers = bearerOfUrl(engine.consoleUrl!)
+    expect(await (await fetch(`http://${http}/console/api/topics`, { headers })).text()).toContain('"lines"')
     await engine.close()
   },
 )

@@ -243,7 +243,12 @@ describe('open listeners', () => {
       'forbids PLAINTEXT://127.0.0.1:9092',
     ],
     [
-      [...WITH_SCRAM, 'millrace.security.required=true', 'millrace.http.listener=:1'],
+      [
+        ...WITH_SCRAM,
+        'millrace.security.required=true',
+        'millrace.http.listener=:1',
+        'millrace.http.metrics.public=true',
+      ],
       'without millrace.http.ssl=true and millrace.http.metrics.token',
     ],
   ])('%j is refused', (overrides, words) => {

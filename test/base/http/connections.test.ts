@@ -15,6 +15,7 @@ async function open(more: Partial<HttpOptions> = {}): Promise<number> {
     port: 0,
     tls: null,
     metricsToken: null,
+    hasPublicMetrics: true,
     consolePages: { respond: () => expect.unreachable() },
     metrics: async () => '',
     health: async () => [],

@@ -89,6 +89,7 @@ test('the probes give their reasons only with the token, and closing the port en
     port: 0,
     tls: authority.issue('web'),
     metricsToken: METRICS_TOKEN,
+    hasPublicMetrics: false,
     consolePages: null,
     metrics: async () => '',
     health: async () => ['orders-0 has failed'],

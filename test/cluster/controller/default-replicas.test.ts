@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { USES_MIN_ISR_FALLBACK } from '../../../src/base/config/protection/replication-defaults.ts'
 import { topicValues } from '../../../src/base/config/topic-configs.ts'
+import { SHORT_TOPIC } from '../../../src/cluster/controller/balance/short-topics.ts'
 import { featureRanges } from '../../../src/cluster/controller/feature-levels.ts'
-import { SHORT_TOPIC } from '../../../src/cluster/metadata/short-topics.ts'
 import { uuid } from '../metadata/records.ts'
 import { ClusterPlay } from './cluster-play.ts'
 

@@ -122,8 +122,6 @@ export class FakeDisk implements Disk {
     return file
   }
 
-  async makePrivate(): Promise<void> {}
-
   async list(path: string): Promise<string[]> {
     this.begin('read', path)
     const folder = this.#find(path)

@@ -141,12 +141,12 @@ test("an administrator shortens another's token but cannot prolong it, and its e
   await until(async () => !(await isOpen(holder)))
 })
 
-test('a certificate of a withdrawn CA makes no token, and one of the remaining CA does', async () => {
+test('a certificate of a withdrawn CA loses its connection, and one of the remaining CA does not', async () => {
   const thief = await open(cluster.portOf(2), scram('erin'), stolen.issue('erin'))
   const erin = await open(cluster.portOf(2), scram('erin'), authority.issue('erin'))
   expect((await createToken(thief)).errorCode).toBe(None)
   renameSync(authority.write(ca), truststore)
-  await until(async () => (await createToken(thief)).errorCode === NotAllowed)
+  await until(async () => !(await isOpen(thief)))
   expect((await createToken(erin)).errorCode).toBe(None)
 })
 
@@ -177,6 +177,16 @@ test("a logout ends a user's connections, tokens and console sessions on all nod
   expect(await Promise.all([...connections, admin].map(isOpen))).toEqual([...connections.map(() => false), true])
   expect(await atPorts()).toEqual([401, 401])
   expect(await isOpen(await open(cluster.portOf(3), scram('dave')))).toBe(true)
+})
+
+test('a deleted user loses the connections on all nodes, also those of a token', async () => {
+  await setScramPassword(admin, 'gina', 'gina')
+  const ports = [2, 2, 3, 3].map(cluster.portOf).concat(cluster.controllerPortOf(1))
+  const connections = await Promise.all(ports.map((port) => open(port, scram('gina'))))
+  connections.push(await open(cluster.portOf(3), loginOfToken(await createToken(connections[0]!))))
+  expect((await run('user delete gina'))[0]).toBe('exit 0')
+  for (const client of connections) await until(async () => !(await isOpen(client)))
+  expect(await isOpen(admin)).toBe(true)
 })
 
 test('a logout of everybody includes the nodes and the caller, who still gets the response', async () => {

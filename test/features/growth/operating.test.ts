@@ -40,7 +40,7 @@ async function create(topic: string): Promise<void> {
 }
 
 async function api(path: string, body?: object) {
-  const options = body && { headers: bearer(TOKEN), body: JSON.stringify(body) }
+  const options = { headers: bearer(TOKEN), ...(body && { body: JSON.stringify(body) }) }
   const { status, text } = await send(broker.httpPort, `/console/api/${path}`, options)
   return { status, ...JSON.parse(text) }
 }

@@ -11,6 +11,7 @@ test('the broker judges the groups that the user may not describe, and names non
     ...authority.brokerSettings('SASL_SSL'),
     ...AUTHORIZER_SETTINGS,
     'millrace.http.listener': '127.0.0.1:0',
+    'millrace.http.metrics.public': true,
     'offsets.topic.num.partitions': 1,
     'share.coordinator.state.topic.num.partitions': 1,
   })

@@ -22,7 +22,9 @@ afterAll(() => log.close().finally(() => broker.destroy()))
 const get = (line: string) => millrace(`get ${line}`, `127.0.0.1:${broker.port}`)
 
 async function inConsole(query: string): Promise<unknown> {
-  const { messages, error } = JSON.parse((await send(broker.httpPort, `/console/api/key?${query}`)).text)
+  const { messages, error } = JSON.parse(
+    (await send(broker.httpPort, `/console/api/key?${query}`, { headers: broker.consoleHeaders })).text,
+  )
   return error ?? messages.map(({ value }: { value: { text: string } | null }) => value?.text ?? null)
 }
 

@@ -1,4 +1,5 @@
 // A cluster's state in a file, and in a store that several clusters use.
+
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { SavedStates } from '../../../src/features/tier/service/cluster/saved-states.ts'
@@ -119,6 +120,7 @@ test('the last state with the schemas stays when their topic is deleted', async 
   const node = await withRegistry({}, {})
   await node.register('a', 'long')
   await node.untilSaved()
+  await node.command('config set --topic _schemas millrace.deletion.protected=false')
   await deleteTopic(node.client, '_schemas')
   await node.untilSaved()
   const { states } = await new SavedStates(storeOf(node.settings)).list()

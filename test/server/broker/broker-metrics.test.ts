@@ -84,7 +84,9 @@ test('the standard process metrics and the build info are exported', async () =>
   expect(value('process_open_fds')).toBeGreaterThan(2)
   expect(value('process_open_fds')).toBeLessThan(value('process_max_fds'))
   expect(linesOf(text, 'millrace_build_info')).toEqual([
-    expect.stringMatching(/^millrace_build_info\{version="\d+\.\d+\.\d+.*",node="v\d+\..*"\} 1$/),
+    expect.stringMatching(
+      /^millrace_build_info\{version="\d+\.\d+\.\d+.*",node="v\d+\..*",cluster_id="the-cluster"\} 1$/,
+    ),
   ])
 })
 

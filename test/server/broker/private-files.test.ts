@@ -1,9 +1,11 @@
-// No other user of the host can read a file that has SCRAM keys, whatever the umask is.
-import { chmodSync, readdirSync, readFileSync, statSync } from 'node:fs'
+// No other user of the host can read a file that has records or SCRAM keys, whatever the umask is.
+
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { batchOf } from '../../kit/batches.ts'
 import { millraceCommand, startBroker } from '../../kit/broker-process.ts'
-import { Client } from '../../kit/client.ts'
+import { Client, createTopic, produce } from '../../kit/client.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { runToEnd } from '../../kit/run.ts'
 import { setScramPassword } from '../../kit/security.ts'
@@ -62,4 +64,37 @@ test('the format step, the log, its copies and its snapshots are private, and so
   broker = await startBroker({ directory, shards: 2, settings })
   await broker.stop()
   expect([readable(), statSync(join(directory, '__cluster_metadata-0')).mode & 0o777]).toEqual([[], 0o700])
+})
+
+test('all that a broker creates is private, and a start restricts what an earlier release has created', async () => {
+  const base = temporaryDirectory('private-records')
+  onTestFinished(() => removeDirectory(base))
+  const directory = join(base, 'new/data')
+  const tier = join(base, 'tier')
+  mkdirSync(tier)
+  mkdirSync(join(base, 'logs'))
+  const settings = {
+    'log.dirs': directory,
+    'millrace.tier.url': `file://${tier}`,
+    'millrace.tier.roll.ms': 1000,
+    'remote.log.manager.task.interval.ms': 100,
+  }
+  const start = () => startBroker({ directory: join(base, 'logs/node'), settings, tracer: WITHOUT_UMASK })
+  const below = (path: string) => (readdirSync(path, { recursive: true }) as string[]).map((name) => join(path, name))
+  const isShared = (path: string) => (statSync(path).mode & 0o077) !== 0
+
+  let broker = await start()
+  onTestFinished(() => broker.kill())
+  const client = await Client.connect(broker.port)
+  await createTopic(client, 'cards', 1, { 'remote.storage.enable': 'true' })
+  await produce(client, 'cards', 0, batchOf([{ value: 'a card', timestampMs: Date.now() }]))
+  await until(() => below(tier).some((path) => path.endsWith('.index')))
+  await broker.stop()
+  expect([join(base, 'new'), ...below(join(base, 'new')), ...below(tier)].filter(isShared)).toEqual([])
+
+  writeFileSync(join(directory, 'notes.txt'), "the operator's own")
+  for (const path of [directory, ...below(directory)]) chmodSync(path, 0o755)
+  broker = await start()
+  await broker.stop()
+  expect(readdirSync(directory).filter((name) => isShared(join(directory, name)))).toEqual(['.lock', 'notes.txt'])
 })

@@ -75,6 +75,7 @@ export function stage({ shards = [shardWith({})], ...options }: StageOptions = {
   const errors = new ErrorCounts(errorsMemory, 0)
   const controlErrors = new ErrorCounts(errorsMemory, 1)
   const metrics = new BrokerMetrics({
+    clusterId: 'the-cluster',
     image: new MetadataImage(),
     nodeId: 1,
     topicTraffic: async () => [],

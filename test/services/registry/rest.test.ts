@@ -218,7 +218,13 @@ test('a topic that could lose schemas is refused until it is mended, and a delet
     1,
     { compatibilityLevel: 'FULL' },
   ])
-  await millrace('topic delete _schemas', other.bootstrap)
+  const run = async (line: string) => (await millrace(line, other.bootstrap)).join('\n')
+  for (const line of ['topic delete _schemas', 'config delete --topic _schemas cleanup.policy'])
+    expect(await run(line)).toMatch(/^exit 1.*millrace.deletion.protected/s)
+  expect(await run('topic alter _schemas --partitions 2 --force')).toMatch(/^exit 1/)
+  expect(await run('topic list --json')).toMatch(/"isInternal": ?true/)
+  await run('config set --topic _schemas millrace.deletion.protected=false')
+  await run('topic delete _schemas')
   expect((await rest.register('s', '"long"')).message).toContain('has been deleted')
   expect(await rest.codeOf('GET /schemas/ids/1')).toBe(200)
 })

@@ -32,12 +32,13 @@ export class TriedCluster {
     return Array.from(this.#running.values(), ({ pid }) => pid)
   }
 
-  /** Resolves when all nodes serve. */
-  async start(): Promise<void> {
+  /** Resolves when all nodes serve, to the URLs of their consoles. */
+  async start(): Promise<string[]> {
     const nodes = this.#settings.map((_, i) => this.#launch(i + 1))
-    const ready = Promise.all(nodes.map((node) => node.ready)).then(() => true)
-    if ((await Promise.race([ready, ...nodes.map((node) => node.ended)])) !== true)
-      throw new Error('a node exited while the cluster was starting')
+    const ready = Promise.all(nodes.map((node) => node.ready))
+    const urls = await Promise.race([ready, ...nodes.map((node) => node.ended)])
+    if (!Array.isArray(urls)) throw new Error('a node exited while the cluster was starting')
+    return urls.filter((url) => url !== undefined)
   }
 
   /** Returns whether it reads lines. */
@@ -85,7 +86,9 @@ export class TriedCluster {
       this.#terminal.writeError(`millrace: node ${id} is ${node ? 'already' : 'not'} running`)
     } else if (node === undefined) {
       const { ready, pid } = this.#launch(id)
-      ready.then(() => this.#terminal.writeOut(`node ${id} serves, with pid ${pid}`))
+      ready.then((url) =>
+        this.#terminal.writeOut(`node ${id} serves, with pid ${pid}${url ? `\nconsole: ${url}` : ''}`),
+      )
     } else {
       this.#endedByLine.add(id)
       await (verb === 'kill' ? node.kill() : node.stop())

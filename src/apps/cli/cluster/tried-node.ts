@@ -6,8 +6,8 @@ import { createInterface } from 'node:readline'
 const STOP_MS_MAX = 10_000
 
 export class TriedNode {
-  /** Resolves when clients can connect. */
-  readonly ready: Promise<unknown>
+  /** Resolves when clients can connect, to the URL of the console if the node has one. */
+  readonly ready: Promise<string | undefined>
   /** Resolves to the exit code, or to null if a signal killed the node. */
   readonly ended: Promise<number | null>
   readonly #child: ChildProcess
@@ -23,7 +23,7 @@ export class TriedNode {
     })
     this.#child = child
     createInterface({ input: child.stderr }).on('line', onLine)
-    this.ready = once(createInterface({ input: child.stdout }), 'line')
+    this.ready = once(child.stdout, 'data').then(([text]) => /^console: (\S+)/m.exec(text)?.[1])
     this.ended = once(child, 'exit').then(([code]) => code as number | null)
   }
 

@@ -102,15 +102,16 @@ async function tryCluster(
         await format(options, settings)
       })
     }
-    const consoles = await spreadPorts(settings, HTTP_LISTENER)
+    await spreadPorts(settings, HTTP_LISTENER)
     const registries = await spreadPorts(settings, REGISTRY_LISTENER)
     cluster = new TriedCluster(program, settings, terminal)
-    if ((await Promise.race([cluster.start().then(() => true), stopped])) !== true) return
+    const consoles = await Promise.race([cluster.start(), stopped])
+    if (!Array.isArray(consoles)) return
     const brokers = settings.map((_, i) => `127.0.0.1:${options.port + i}`).join(',')
     const lines = [`${settings.length} nodes serve ${brokers} until Ctrl-C`]
     if (typed.data === undefined)
       lines.push('their data is deleted at the end: to keep it, start with --data DIRECTORY')
-    if (consoles.length > 0) lines.push(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
+    if (consoles.length > 0) lines.push('their consoles:', ...consoles.map((url) => `  ${url}`))
     if (registries.length > 0) lines.push(`their schema registries: ${registries.join(' ')}`)
     if (secured !== null) lines.push(...adviceOf(join(directory, SECURE)))
     lines.push(`their pids: ${cluster.pids.join(' ')}${cluster.takeCommands() ? `; ${COMMANDS_HELP}` : ''}`)

@@ -65,13 +65,14 @@ function certificate(name: string, tls: TlsSettings, wallMs: number): Finding {
 
 /** The port of a node without credentials gives away nothing that its listeners do not. */
 function httpPort(settings: Settings): Finding[] {
-  const { 'millrace.http.listener': listener, listeners, security } = settings
-  if (listener === null || isLoopback(listener.host) || listeners.every(({ protocol }) => protocol === 'PLAINTEXT'))
-    return []
+  const { 'millrace.http.listener': listener, security } = settings
+  if (listener === null || isLoopback(listener.host) || !security.isSecured) return []
   const gaps = [
     ...(security.http === null ? ['Passwords and tokens cross the network in the clear: set millrace.http.ssl.'] : []),
-    ...(settings['millrace.http.metrics.token'] === null
-      ? ['/metrics names topics and groups to anybody: set millrace.http.metrics.token.']
+    ...(security.hasPublicMetrics
+      ? [
+          '/metrics names topics and groups to anybody: set millrace.http.metrics.token in place of millrace.http.metrics.public.',
+        ]
       : []),
   ]
   const finding = { name: 'HTTP port', found: formatAddress(listener) }

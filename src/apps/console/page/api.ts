@@ -1,5 +1,5 @@
-// Sends requests to the console's API, with a bearer token if there is one: a session's, or millrace.http.token. It is
-// kept only in this tab, until that is closed.
+// Sends requests to the console's API, with a bearer token if there is one: a session's, or the node's. It is kept
+// only in this tab, until that is closed.
 import type { ErrorResponse } from '../responses.ts'
 
 /** A proxy may serve several consoles under one origin, and none must be sent the token of another. */

@@ -4,12 +4,11 @@ import { ApiError, get, hasToken, isDenied, keepToken } from './api.ts'
 import { showBroker } from './cluster/broker.ts'
 import { showOverview } from './cluster/overview.ts'
 import { showSecurity } from './cluster/security.ts'
-import { openDialog } from './dialog.ts'
 import { element, fill, linkTo } from './dom.ts'
 import { showGroup } from './group.ts'
 import { showGroups } from './groups.ts'
 import { showJobs } from './jobs.ts'
-import { logOut, showLogin, useToken } from './login.ts'
+import { logOut, showLogin, takeTokenOfUrl } from './login.ts'
 import { showSubject, showSubjects } from './schemas/subjects.ts'
 import { showTopic } from './topic.ts'
 import { showTopics } from './topics.ts'
@@ -37,13 +36,14 @@ const PARENTS: Readonly<Record<string, string>> = {
 }
 
 const main = document.querySelector('main')!
-const tokenButton = document.querySelector<HTMLButtonElement>('#token')!
+const logOutButton = document.querySelector<HTMLButtonElement>('#log-out')!
 let leaving = new AbortController()
 
 async function show(): Promise<void> {
   leaving.abort()
   leaving = new AbortController()
   const { signal } = leaving
+  takeTokenOfUrl()
   const [path = '', query = ''] = location.hash.replace(/^#\/?/, '').split('?')
   const view = VIEWS[Object.hasOwn(VIEWS, path) ? path : '']!
   const values = new URLSearchParams(query)
@@ -99,26 +99,10 @@ function showAccess(access: Access | null): void {
   fill(document.querySelector('#node')!, access === null ? '' : `node ${access.nodeId}`)
   fill(document.querySelector('#user')!, user)
   document.querySelector<HTMLElement>('#schemas')!.hidden = !access?.hasRegistry
-  tokenButton.hidden = access === null || (user === null && !access.hasToken)
-  tokenButton.textContent = user !== null ? 'Log out' : hasToken() ? 'Forget the token' : 'Enter the token'
+  logOutButton.hidden = access === null
 }
 
-tokenButton.addEventListener('click', () => {
-  if (hasToken()) {
-    logOut()
-    return
-  }
-  openDialog({
-    title: 'Authentication',
-    text: 'Enter the value of millrace.http.token. It is kept until this tab is closed.',
-    fields: [{ name: 'token', text: 'Token', type: 'password', isRequired: true }],
-    submitText: 'Use it',
-    async onDone({ token = '' }) {
-      await useToken(token)
-      show()
-    },
-  })
-})
+logOutButton.addEventListener('click', logOut)
 
 // The fragment of the URL is the view, so the link must not be followed.
 document.querySelector('.skip')!.addEventListener('click', (event) => {

@@ -19,7 +19,7 @@ const GROUPS_MAX = 20
 const seen = new Map<string, Samples<GroupResponse>>()
 
 export function showGroup(context: ViewContext): void {
-  const { main, signal, values, access } = context
+  const { main, signal, values } = context
   const name = values.get('name') ?? ''
   const samples = samplesOf(name)
   const state = element('div')
@@ -29,7 +29,6 @@ export function showGroup(context: ViewContext): void {
   const members = element('section')
   const rebalances = element('section')
   const reset = button('Reset offsets', () => resetOffsets(name, topicsOf(samples), () => pollNow()), {
-    hidden: !access.mayChange,
     // The dialog lists the group's topics, which come with the first sample.
     disabled: samples.timesMs.length === 0,
   })
@@ -67,9 +66,7 @@ export function showGroup(context: ViewContext): void {
         ? element('p', {}, element('a', { href: linkTo('jobs', { name }) }, 'Show its jobs'))
         : element('p', {}, element('a', { href: linkTo('jobs', { name, tab: 'letters' }) }, 'Show its dead letters')),
       problemList([...group.problems, ...group.dataLoss]),
-      ...PAGE_FEATURES.flatMap(
-        (feature) => feature.groupParts?.(group, access.mayChange ? () => pollNow() : null) ?? [],
-      ),
+      ...PAGE_FEATURES.flatMap((feature) => feature.groupParts?.(group, () => pollNow()) ?? []),
     )
     const { timesMs } = samples
     lag.draw({

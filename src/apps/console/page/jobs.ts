@@ -19,7 +19,7 @@ const TITLES: Readonly<Record<JobKind, string>> = {
 }
 
 export function showJobs(context: ViewContext): void {
-  const { main, signal, values, access } = context
+  const { main, signal, values } = context
   const name = values.get('name') ?? ''
   const tab = values.get('tab') ?? ''
   const isConsumerGroup = tab === 'letters'
@@ -54,7 +54,7 @@ export function showJobs(context: ViewContext): void {
     title: 'Action',
     cell: (job) => button('Retry', () => retry(name, job, onRetried), { class: 'word' }),
   }
-  const columns = [...columnsOf(kind, open), ...(kind === 'dead' && access.mayChange ? [retryColumn] : [])]
+  const columns = [...columnsOf(kind, open), ...(kind === 'dead' ? [retryColumn] : [])]
 
   const pollNow = keepPolling(context, POLL_MS, async () => {
     const { jobs, next, problems } = await get<Jobs>('jobs', { group: name, kind, at }, signal)

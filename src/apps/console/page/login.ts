@@ -14,8 +14,10 @@ const FORMS: Readonly<Record<LoginMethod, { readonly choice: string; readonly fi
     ],
   },
   jwt: { choice: 'Use an access token', fields: [['jwt', 'Access token (JWT)', 'off']] },
-  token: { choice: "Use the node's token", fields: [['token', 'millrace.http.token', 'off']] },
+  token: { choice: "Use the node's token", fields: [['token', 'Token', 'off']] },
 }
+
+const WHERE_TOKEN_IS = 'It is the value of millrace.http.token, or else in the URL that the node printed at its start.'
 
 /** `notice` says why the user has to log in again. */
 export function showLogin(main: HTMLElement, methods: readonly LoginMethod[], notice = '', method = methods[0]!): void {
@@ -32,6 +34,7 @@ export function showLogin(main: HTMLElement, methods: readonly LoginMethod[], no
     element('h1', {}, 'Log in'),
     isSecureContext ? null : element('p', { class: 'ill' }, 'This connection is not encrypted.'),
     ...fields.map(([, text], i) => element('label', {}, element('span', {}, text), inputs[i]!)),
+    method === 'token' ? element('p', { class: 'quiet' }, WHERE_TOKEN_IS) : null,
     problem,
     submit,
     ...others.map((other) => button(FORMS[other].choice, () => showLogin(main, methods, '', other))),
@@ -56,14 +59,20 @@ export function showLogin(main: HTMLElement, methods: readonly LoginMethod[], no
   inputs[0]!.focus()
 }
 
-export async function useToken(token: string): Promise<void> {
+async function useToken(token: string): Promise<void> {
   keepToken(token)
   const access = await get<Access>('access').catch((error: ApiError) => error)
-  if (!(access instanceof ApiError) && access.mayChange) return
+  if (!(access instanceof ApiError)) return
   keepToken(null)
-  throw access instanceof ApiError && access.status !== 401
-    ? access
-    : new ApiError(401, 'Authentication failed: the token is wrong.')
+  throw access.status !== 401 ? access : new ApiError(401, 'Authentication failed: the token is wrong.')
+}
+
+/** Takes the token out of the URL that the node has printed, so that it stays out of bookmarks and copied links. */
+export function takeTokenOfUrl(): void {
+  const token = /^#token=([!-~]+)$/.exec(location.hash)?.[1]
+  if (token === undefined) return
+  keepToken(token)
+  history.replaceState(null, '', '#/')
 }
 
 /** The tab forgets its token even if the node cannot be told. */

@@ -4,8 +4,8 @@ import type { ViewContext } from './view.ts'
 
 export interface PageFeature {
   readonly topicTab?: TopicTab
-  /** Returns the parts that follow a group's problems. `onChanged` is null for a user who may change nothing. */
-  groupParts?(group: GroupResponse, onChanged: (() => void) | null): HTMLElement[]
+  /** Returns the parts that follow a group's problems. */
+  groupParts?(group: GroupResponse, onChanged: () => void): HTMLElement[]
   /**
    * These three draw the members that the feature has added to the status: notes, figures, and parts below the nodes.
    */

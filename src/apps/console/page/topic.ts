@@ -24,12 +24,12 @@ const TABS = {
 } as const
 
 export function showTopic(context: ViewContext): void {
-  const { main, values, access } = context
+  const { main, values } = context
   const name = values.get('name') ?? ''
   const chosen = values.get('tab') ?? 'messages'
   const summary = element('p', { class: 'quiet summary' })
   const section = element('section')
-  const remove = button('Delete', () => deleteTopic(name), { class: 'danger', hidden: !access.mayChange })
+  const remove = button('Delete', () => deleteTopic(name), { class: 'danger' })
   fill(
     main,
     element('p', { class: 'trail' }, element('a', { href: linkTo('topics') }, 'Topics')),
@@ -109,7 +109,7 @@ async function showHotSpots(context: ViewContext, section: HTMLElement, topic: s
 function showTopicConfigs(context: ViewContext, section: HTMLElement, topic: string): void {
   const alter = (config: ConfigRow, onDone: () => void) => alterConfig(topic, config, onDone)
   const configs = () => get<ConfigRow[]>('configs', { topic }, context.signal)
-  showConfigs(context, section, configs, context.access.mayChange ? alter : null)
+  showConfigs(context, section, configs, alter)
 }
 
 /** If the topic cannot be described, its tab says why. */

@@ -10,7 +10,7 @@ import { filterNote, type ViewContext } from './view.ts'
 const ROWS = 100
 
 export function showTopics(context: ViewContext): void {
-  const { main, access, values, signal } = context
+  const { main, values, signal } = context
   const internal = element('input', { type: 'checkbox', checked: values.get('internal') === 'yes' })
   const list = listing<TopicRow>({
     context,
@@ -44,7 +44,7 @@ export function showTopics(context: ViewContext): void {
     ],
   })
   internal.addEventListener('change', list.begin)
-  const create = button('Create a topic', () => createTopic(list.begin), { hidden: !access.mayChange })
+  const create = button('Create a topic', () => createTopic(list.begin))
   fill(
     main,
     element('h1', {}, 'Topics'),

@@ -172,7 +172,13 @@ export const OWN_SECURITY_DEFINITIONS = {
     type: 'PASSWORD',
     default: null,
     documentation:
-      'Bearer token for `/metrics`, 16 or more printable characters. If not set, anybody may read the metrics.',
+      'Bearer token for `/metrics`, 16 or more printable characters. It allows nothing else. A secured node serves no metrics without it.',
+  },
+  'millrace.http.metrics.public': {
+    type: 'BOOLEAN',
+    default: null,
+    documentation:
+      'Whether anybody may read `/metrics`, which names topics and groups. If not set, that holds only on a node without TLS, SASL, an authorizer and `millrace.http.metrics.token`.',
   },
 } as const satisfies Readonly<Record<string, KeyFacts & { documentation: string }>>
 

@@ -7,6 +7,9 @@ import type { Report } from '../report.ts'
 import type { ResolvedValues } from '../resolve.ts'
 import type { AuthorizerSettings, ListenerSecurity } from './security-settings.ts'
 
+const METRICS_TOKEN = 'millrace.http.metrics.token'
+const METRICS_PUBLIC = 'millrace.http.metrics.public'
+
 const PLAINTEXT = 0
 const ENCRYPTING = 1
 const AUTHENTICATING = 2
@@ -46,20 +49,27 @@ export function judgeListeners(
   return open.filter(({ host }) => !isLoopback(host)).map(({ name }) => name)
 }
 
-export function judgeHttp(values: ResolvedValues, report: Report): void {
+/** Returns whether anybody may read the metrics. They name topics and groups, as a plaintext listener does anyway. */
+export function judgeHttp(values: ResolvedValues, isSecured: boolean, report: Report): boolean {
   const address = values['millrace.http.listener']
-  if (address === null || isLoopback(address.host)) return
+  const hasToken = values[METRICS_TOKEN] !== null
+  const isPublic = !hasToken && (values[METRICS_PUBLIC] ?? !isSecured)
+  if (hasToken && values[METRICS_PUBLIC]) report.problem(METRICS_PUBLIC, `contradicts ${METRICS_TOKEN}: remove one`)
+  if (address === null) return isPublic
+  if (!hasToken && values[METRICS_PUBLIC] === null && isSecured)
+    report.warn(`/metrics refuses every scrape, since this node is secured: set ${METRICS_TOKEN}`)
+
   const hasTls = values['millrace.http.ssl']
-  const hasToken = values['millrace.http.metrics.token'] !== null
-  if (hasTls && hasToken) return
+  if (isLoopback(address.host) || (hasTls && !isPublic)) return isPublic
   const setting = `millrace.http.listener=${formatAddress(address)}`
   if (values['millrace.security.required']) {
-    const needed = [...(hasTls ? [] : ['millrace.http.ssl=true']), ...(hasToken ? [] : ['millrace.http.metrics.token'])]
+    const needed = [...(hasTls ? [] : ['millrace.http.ssl=true']), ...(isPublic ? [METRICS_TOKEN] : [])]
     report.problem('millrace.security.required', `forbids ${setting} without ${needed.join(' and ')}`)
   } else {
-    const lacks = [...(hasTls ? [] : ['encryption']), ...(hasToken ? [] : ['authentication'])]
+    const lacks = [...(hasTls ? [] : ['encryption']), ...(isPublic ? ['authentication'] : [])]
     report.warn(`${setting} is open to the network without ${lacks.join(' or ')}`)
   }
+  return isPublic
 }
 
 /** Where any broker listener authenticates its clients, the schema registry does too. */

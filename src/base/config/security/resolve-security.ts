@@ -31,7 +31,8 @@ export function resolveSecurity(values: ResolvedValues, scope: Scope, report: Re
   const controllerNames = values['controller.listener.names']
   const listeners = Object.fromEntries(values.listeners.map((each) => [each.name, resolveListener(each, scope)]))
   const authorizer = resolveAuthorizer(scope)
-  if (authorizer !== null || values.listeners.some(({ protocol }) => protocol !== 'PLAINTEXT')) {
+  const isSecured = authorizer !== null || values.listeners.some(({ protocol }) => protocol !== 'PLAINTEXT')
+  if (isSecured) {
     for (const { name } of values.listeners) requireKnownClasses(scope.ofListener(name), 'principal.builder.class')
     requireKnownClasses(scope, 'client.quota.callback.class')
     for (const key of NODE_KEYS) scope.get(key)
@@ -43,13 +44,14 @@ export function resolveSecurity(values: ResolvedValues, scope: Scope, report: Re
   const hasHttps =
     values['millrace.http.ssl'] &&
     (values['millrace.http.listener'] ?? values['millrace.schema.registry.listener']) !== null
-  judgeHttp(values, report)
+  const hasPublicMetrics = judgeHttp(values, isSecured, report)
   judgeRegistry(
     values,
     opened.filter(({ name }) => !controllerNames.includes(name)),
     report,
   )
   return {
+    isSecured,
     listeners,
     toBrokers: resolveConnection(values, toBroker, 'sasl.mechanism.inter.broker.protocol', listeners, scope),
     toControllers: resolveConnection(
@@ -61,6 +63,7 @@ export function resolveSecurity(values: ResolvedValues, scope: Scope, report: Re
     ),
     authorizer,
     openListeners: judgeListeners(values, opened, authorizer, report),
+    hasPublicMetrics,
     http: hasHttps ? resolveServerTls(scope.ofListener('http'), 'millrace.http.ssl=true', 'none') : null,
   }
 }

@@ -97,6 +97,8 @@ export interface AuthorizerSettings {
 }
 
 export interface SecuritySettings {
+  /** The node has an authorizer, or a listener with TLS or SASL. */
+  readonly isSecured: boolean
   /** Every listener of this node, by its name in upper case. */
   readonly listeners: Readonly<Record<string, ListenerSecurity>>
   /**
@@ -108,6 +110,8 @@ export interface SecuritySettings {
   readonly authorizer: AuthorizerSettings | null
   /** The listeners beyond loopback on which a stranger may do everything. */
   readonly openListeners: readonly string[]
+  /** `/metrics` needs no token. */
+  readonly hasPublicMetrics: boolean
   /** The TLS of the HTTP port. It is null for plain HTTP. */
   readonly http: TlsSettings | null
 }

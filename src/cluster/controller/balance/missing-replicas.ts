@@ -3,7 +3,6 @@
 
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { BrokerImage } from '../../metadata/brokers.ts'
-import { SHORT_TOPIC } from '../../metadata/short-topics.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/topics.ts'
 import { usableBrokers } from '../assignment.ts'
 import { minIsrFallbackRecords } from '../configs/min-isr-fallback.ts'
@@ -12,6 +11,7 @@ import { changePartition } from '../partition-change.ts'
 import { circumstancesOf } from '../partition-updates.ts'
 import { reassignment } from '../reassignments.ts'
 import { type ControllerState, PAUSE } from '../state.ts'
+import { SHORT_TOPIC } from './short-topics.ts'
 
 /**
  * Starts the reassignments that are possible now. It runs at heartbeats, and looks at the topics only while a

@@ -140,7 +140,7 @@ export async function writeSnapshot(
   await writeSnapshotFile(disk, join(directory, snapshotName(id)), id.epoch, content, crc32c, wallMs)
 }
 
-/** Writes a snapshot under any name. The file is private: see private-files.ts. */
+/** Writes a snapshot under any name. */
 export async function writeSnapshotFile(
   disk: Disk,
   path: string,
@@ -149,7 +149,7 @@ export async function writeSnapshotFile(
   crc32c: Crc32c,
   wallMs: number,
 ): Promise<void> {
-  const file = await disk.open(`${path}${PART}`, 'write', true)
+  const file = await disk.open(`${path}${PART}`, 'write')
   try {
     await file.truncate(0)
     let position = 0

@@ -13,12 +13,12 @@ const POLL_MS = 5000
 const DETECTED = 'as the last records show'
 
 export function showGrowth(context: ViewContext, section: HTMLElement, topic: string, onGrown: () => void): void {
-  const { signal, access } = context
+  const { signal } = context
   const onDone = () => {
     onGrown()
     pollNow()
   }
-  const grow = button('Grow', () => growTopic(topic, onDone), { hidden: !access.mayChange })
+  const grow = button('Grow', () => growTopic(topic, onDone))
   const state = element('div')
   fill(section, state, element('p', {}, grow))
 
@@ -28,26 +28,21 @@ export function showGrowth(context: ViewContext, section: HTMLElement, topic: st
       fill(state, element('p', { class: 'quiet' }, "A growth multiplies the partitions, and keeps each key's order."))
       return
     }
-    const holdAgain = (group: string) =>
-      button('Hold again', () => holdGroup(topic, group, () => pollNow()), { hidden: !access.mayChange })
+    const holdAgain = (group: string) => button('Hold again', () => holdGroup(topic, group, () => pollNow()))
     fill(
       state,
       element('p', {}, `It has grown from ${counts.join(' to ')} partitions. Keys are placed by ${hash}.`),
       problemList(problems),
       waits.length === 0
         ? element('p', { class: 'quiet' }, 'No group waits for a parent.')
-        : waitTable(waits, 'group', access.mayChange ? () => pollNow() : null),
+        : waitTable(waits, 'group', () => pollNow()),
       ...releasedGroups.map((group) => element('p', {}, `${group} is released, and gets no order. `, holdAgain(group))),
     )
   })
 }
 
-/** `first` names the column that the rows differ in. Without `onReleased` there are no buttons. */
-export function waitTable(
-  waits: readonly ParentWait[],
-  first: 'group' | 'topic',
-  onReleased: (() => void) | null,
-): HTMLElement {
+/** `first` names the column that the rows differ in. */
+export function waitTable(waits: readonly ParentWait[], first: 'group' | 'topic', onReleased: () => void): HTMLElement {
   const columns: Column<ParentWait>[] = [
     {
       title: first === 'group' ? 'Group' : 'Topic',
@@ -58,9 +53,8 @@ export function waitTable(
     { title: 'Committed offset', isNumber: true, isMinor: true, cell: ({ offset }) => count(offset) },
     { title: 'Cut', isNumber: true, isMinor: true, cell: ({ cut }) => count(cut, 'not yet') },
     { title: 'Behind', isNumber: true, cell: ({ cut, behind }) => (cut === null ? NONE : count(behind, UNKNOWN)) },
+    { title: 'Action', cell: (wait) => button('Release', () => releaseGroup(wait, onReleased)) },
   ]
-  if (onReleased !== null)
-    columns.push({ title: 'Action', cell: (wait) => button('Release', () => releaseGroup(wait, onReleased)) })
   return table('Waits for parents', columns, waits)
 }
 

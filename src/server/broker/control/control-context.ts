@@ -76,7 +76,6 @@ export function controlContext(options: ControlContextOptions): SharedContext {
       secrets,
       lifetimeMsMax: settings['delegation.token.max.lifetime.ms'],
       renewalMs: settings['delegation.token.expiry.time.ms'],
-      truststoreOf: (listenerName) => security.certificates.current.listeners[listenerName]?.ca ?? '',
     },
     wallMs: () => env.clock.wallMs(),
     sleep: (ms) => env.clock.sleep(ms),

@@ -37,6 +37,7 @@ type Shard = Pick<
 >
 
 export interface BrokerMetricsOptions extends TopicMetricsOptions, LeaderMetricsOptions {
+  readonly clusterId: string
   /** Returns the shards that run at this moment. */
   readonly shards: () => readonly { readonly index: number; readonly shared: Shard }[]
   /** See `NodeTraffic.collect`. */
@@ -228,7 +229,7 @@ export class BrokerMetrics {
         groupSizesMax,
       ),
       ...clientMetrics(ofClients.filter((each) => each !== null)),
-      buildInfo(),
+      buildInfo(this.#options.clusterId),
       ...standardProcessMetrics,
       ...legacyProcessMetrics(),
     ]

@@ -1,10 +1,8 @@
-// The node tells the console's thread who may read, and how it reaches the brokers. All of it is plain
-// data.
+// The node tells the console's thread who may log in, and how it reaches the brokers. All of it is plain data.
 import { randomBytes } from 'node:crypto'
-import { isLoopback, isWildcard } from '../../../base/config/listeners.ts'
+import { isWildcard } from '../../../base/config/listeners.ts'
 import type { SaslMechanism } from '../../../base/config/security/security-settings.ts'
 import type { Settings } from '../../../base/config/settings.ts'
-import { loopbackHosts } from '../../../base/http/guards.ts'
 import type { TlsOptions } from '../../../base/native/tls-contract.ts'
 import { defaultAuthorities } from '../../../base/tls/default-authorities.ts'
 import type { Address } from '../../../client/connection.ts'
@@ -19,13 +17,6 @@ const SESSIONS_MAX = 4096
 export interface ConsoleNode {
   readonly nodeId: number
   readonly token: string | null
-  /** Whether requests that no proxy has forwarded may read everything without the token. */
-  readonly isOpen: boolean
-  /**
-   * The host names that a browser may use for this node, or null for any. Other names are rejected, which stops DNS
-   * rebinding.
-   */
-  readonly hosts: readonly string[] | null
   /** The state of apps/console/sessions.ts, which outlives the console's thread. A slot has two numbers. */
   readonly sessions: { readonly key: Uint8Array; readonly slots: SharedArrayBuffer }
   /** A user must show a client certificate with the login, and with each request of the session. */
@@ -43,6 +34,7 @@ export interface Route extends ClientSecurity {
 
 /** The SASL listener at which users log in. */
 export interface LoginRoute extends Omit<Route, 'login'> {
+  readonly listenerName: string
   readonly mechanisms: readonly SaslMechanism[]
   /** The names of PLAIN's users. */
   readonly plainUsers: readonly string[]
@@ -57,15 +49,15 @@ export interface ConsoleRoutes {
   readonly ofUsers: LoginRoute | null
 }
 
-export function consoleNode(settings: Settings, node: ServingNode, hasRegistry: boolean): ConsoleNode {
-  const { host } = settings['millrace.http.listener']!
-  const isLocal = isLoopback(host)
+export function consoleNode(
+  settings: Settings,
+  node: ServingNode,
+  hasRegistry: boolean,
+  madeToken: string | null,
+): ConsoleNode {
   return {
     nodeId: settings['node.id'],
-    token: settings['millrace.http.token'],
-    // Where clients must authenticate, HTTP must not offer a way around that.
-    isOpen: isLocal && !isSecured(settings),
-    hosts: isLocal ? loopbackHosts(host) : null,
+    token: settings['millrace.http.token'] ?? madeToken,
     sessions: {
       key: new Uint8Array(randomBytes(32)),
       slots: new SharedArrayBuffer(2 * SESSIONS_MAX * Float64Array.BYTES_PER_ELEMENT),
@@ -79,7 +71,7 @@ export function consoleNode(settings: Settings, node: ServingNode, hasRegistry: 
 }
 
 export function consoleRoutes(settings: Settings, listeners: readonly BoundListener[], tls: NodeTls): ConsoleRoutes {
-  if (!isSecured(settings))
+  if (!settings.security.isSecured)
     return { ofNode: { address: localAddress(listeners[0]!), tls: null, login: null }, ofUsers: null }
   const between = listeners.find(({ name }) => name === settings['inter.broker.listener.name']) ?? listeners[0]!
   const forUsers = usersListener(settings, listeners)
@@ -97,10 +89,6 @@ export function ownRoute(settings: Settings, listeners: readonly BoundListener[]
   return consoleRoutes(settings, [...between, ...listeners], tls).ofNode
 }
 
-function isSecured({ listeners, security }: Settings): boolean {
-  return security.authorizer !== null || listeners.some(({ protocol }) => protocol !== 'PLAINTEXT')
-}
-
 function nodeRoute(settings: Settings, listener: BoundListener, tls: NodeTls): Route | null {
   const { login } = settings.security.toBrokers
   if (login === null && settings.security.listeners[listener.name]!.sasl !== null) return null
@@ -111,6 +99,7 @@ function loginRoute(settings: Settings, listener: BoundListener, tls: NodeTls): 
   const { mechanisms } = settings.security.listeners[listener.name]!.sasl!
   return {
     ...wayTo(settings, listener, tls, null),
+    listenerName: listener.name,
     mechanisms: mechanisms.map(({ name }) => name),
     plainUsers: mechanisms.flatMap(({ users }) => users.map(([name]) => name)),
     subjectClaim: mechanisms.find(({ jwt }) => jwt !== null)?.jwt?.subjectClaim ?? 'sub',

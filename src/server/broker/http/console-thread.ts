@@ -8,7 +8,9 @@ import type { Console, ConsoleRequest, ConsoleResponse } from '../../../base/htt
 import { threadProgram } from '../../../base/lib/package-folder.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import type { AuditedChange } from '../../../base/model/audited-change.ts'
+import type { Proof } from '../../../base/model/caller.ts'
 import type { Who } from '../../../cluster/security/audit-limits.ts'
+import type { Sessions } from '../../../cluster/security/sessions.ts'
 import type { RegistryApi } from '../../../services/registry/contract.ts'
 import type { ThreadSecurity } from '../security/thread-security.ts'
 import { ServiceThread } from '../threads/service-thread.ts'
@@ -35,9 +37,9 @@ export interface ConsoleApi extends Pick<Console, 'respond'> {
 /** The console's thread calls these. */
 export interface ConsoleHost extends Pick<RegistryApi, 'get'> {
   /** A session notes this before its login. */
-  logoutCount(): number
-  /** Whether no administrator has logged the user out since. */
-  isCurrent(principal: string, logouts: number): boolean
+  groundsOf: Sessions['groundsOf']
+  /** Returns null if the login no longer stands, and otherwise a number that changes with every ACL. */
+  rightsVersionOf(principal: string, proof: Proof): number | null
   audit(who: Who, change: AuditedChange): void
 }
 
@@ -60,8 +62,8 @@ export class ConsoleThread implements Console {
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX, maxYoungGenerationSizeMb: YOUNG_MEGABYTES_MAX },
       host: {
         ...(registry && { get: registry.get }),
-        logoutCount: () => sessions.logoutCount,
-        isCurrent: (principal, logouts) => sessions.isCurrent(principal, { logouts }),
+        groundsOf: (listenerName, login) => sessions.groundsOf(listenerName, login),
+        rightsVersionOf: (principal, proof) => (sessions.isCurrent(principal, proof) ? sessions.aclsVersion : null),
         audit: (who, change) => audit.changed(who, change),
       },
     })

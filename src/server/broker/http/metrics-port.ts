@@ -22,6 +22,7 @@ import { BrokerMetrics } from './broker-metrics.ts'
 import { clockMetrics } from './clock-metrics.ts'
 import { consoleNode, consoleRoutes } from './console-node.ts'
 import { ConsoleThread } from './console-thread.ts'
+import { consoleUrlOf, madeTokenOf } from './console-url.ts'
 import { httpsOptions } from './http-users.ts'
 import { linkMetrics } from './link-metrics.ts'
 import { quorumMetrics } from './quorum-metrics.ts'
@@ -34,6 +35,8 @@ const SHARD_STATE_TIMEOUT_MS = 2000
 export class MetricsPort implements Service {
   /** It is null until the port listens. */
   server: HttpServer | null = null
+  /** It is null until then, and on a node without a console. */
+  consoleUrl: string | null = null
   readonly #security: NodeSecurity
   readonly #registry: RegistryThread | null
   readonly #features: readonly FeatureService[]
@@ -52,9 +55,10 @@ export class MetricsPort implements Service {
     const { settings, log } = options
     const listener = settings['millrace.http.listener']!
     const metrics = metricsOf(node, this.#security, this.#features)
+    const madeToken = madeTokenOf(settings)
     if (listeners.length > 0) {
       const routes = () => consoleRoutes(settings, listeners, certificates.current)
-      const described = consoleNode(settings, node, this.#registry !== null)
+      const described = consoleNode(settings, node, this.#registry !== null, madeToken)
       this.#console = new ConsoleThread(described, this.#registry, this.#security.thread, routes)
     }
     const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], realClock.nowMs)
@@ -63,6 +67,7 @@ export class MetricsPort implements Service {
       ...listener,
       tls: https(),
       metricsToken: settings['millrace.http.metrics.token'],
+      hasPublicMetrics: settings.security.hasPublicMetrics,
       metrics: () => metrics.text(),
       health: () => metrics.problems(),
       readiness: async () => [...(await metrics.problems()), ...clusterProblems(settings, plane)],
@@ -72,6 +77,7 @@ export class MetricsPort implements Service {
         clientLog.write('info', () => ({ address, reason }), 'an HTTP client was refused'),
     }).catch((error) => Promise.reject(cannotListen(listener, error)))
     this.server = server
+    this.consoleUrl = this.#console && consoleUrlOf(settings, server.port, madeToken)
     certificates.onRenewed(() => {
       server.renew(https())
       this.#console?.onRenewed()
@@ -100,6 +106,7 @@ function metricsOf(
     clockMetrics(settings['node.id'], plane.image, plane.quorum.describe().leaderId),
   ]
   return new BrokerMetrics({
+    clusterId: directories.metadata.clusterId,
     image: plane.image,
     nodeId: settings['node.id'],
     shards,

@@ -13,11 +13,12 @@ import type { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { JwtVerdict } from '../../../base/sasl/server/exchange.ts'
 import { JwtValidator } from '../../../base/sasl/server/jwt-validator.ts'
+import { caIdsOf, listenerCa } from '../../../base/tls/client-cas.ts'
 import type { ClientSecurity } from '../../../client/security.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { SecurityImage } from '../../../cluster/metadata/security.ts'
 import type { ControlContext } from '../../api/define-api.ts'
-import { Certificates } from './certificates.ts'
+import { Certificates, type NodeTls } from './certificates.ts'
 import { type ThreadSecurity, threadSecurity } from './thread-security.ts'
 
 export interface NodeSecurityOptions {
@@ -50,6 +51,7 @@ export class NodeSecurity {
   #plane: Plane | null = null
   readonly #started = Promise.withResolvers<Plane>()
   #onKeysWithdrawn: (keyIds: readonly string[]) => void = () => undefined
+  #withdrawnCas: ReadonlySet<string> = new Set()
   #toControllers: ClientSecurity
   #sweeping: NodeJS.Timeout | undefined
 
@@ -60,11 +62,16 @@ export class NodeSecurity {
     this.ownDecoyKey = randomUuid(env.random.bytes)
     this.certificates = new Certificates(settings, env.clock, log)
     this.#toControllers = controllerSecurity(settings, this.certificates)
-    this.certificates.onRenewed(() => {
+    let before = this.certificates.current
+    this.certificates.onRenewed((now) => {
       this.#toControllers = controllerSecurity(settings, this.certificates)
+      this.#withdrawnCas = this.#withdrawnCas.union(casOf(before)).difference(casOf(now))
+      before = now
+      onWithdrawn()
     })
     const onWithdrawn = () => {
-      const keyIds = [...this.#validators.values()].flatMap(({ withdrawnKeys }) => withdrawnKeys)
+      const signingKeys = [...this.#validators.values()].flatMap(({ withdrawnKeys }) => withdrawnKeys)
+      const keyIds = [...signingKeys, ...this.#withdrawnCas]
       this.thread.sessions.withdrawKeys(keyIds)
       this.#onKeysWithdrawn(keyIds)
     }
@@ -93,7 +100,7 @@ export class NodeSecurity {
   verifyJwt = (listenerName: string, token: string): Promise<JwtVerdict> =>
     this.#validators.get(listenerName)!.verify(token)
 
-  /** The listener gets all signing keys that the providers have withdrawn, after each change. */
+  /** The listener gets all withdrawn signing keys and CAs, after each change. */
   onKeysWithdrawn(listener: (keyIds: readonly string[]) => void): void {
     this.#onKeysWithdrawn = listener
   }
@@ -125,6 +132,10 @@ export class NodeSecurity {
     for (const validator of this.#validators.values()) validator.close()
     this.certificates.close()
   }
+}
+
+function casOf({ listeners }: NodeTls): Set<string> {
+  return new Set(Object.entries(listeners).flatMap(([name, { ca }]) => caIdsOf(ca).map((id) => listenerCa(name, id))))
 }
 
 /** Returns the identity with which the node connects to controllers. */

@@ -45,10 +45,8 @@ export interface ThreadSecurity {
 export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
   const { settings, env, log, counters, budgets, metadata, isCurrent, loginMetadata, verifyJwt, ownDecoyKey } = options
   const { clock, random } = env
-  const { listeners, authorizer } = settings.security
+  const { isSecured, listeners, authorizer } = settings.security
   // Where nobody has a name and everybody may do everything, there is no audit log unless it is asked for.
-  const isSecured =
-    authorizer !== null || Object.values(listeners).some(({ tls, sasl }) => tls !== null || sasl !== null)
   const level = isSecured || 'millrace.audit.log' in settings.given ? settings['millrace.audit.log'] : 'off'
   const audit = new AuditLog({ level, linesMax: settings['millrace.audit.lines.max'], log, clock })
   const secretKey = settings['delegation.token.secret.key']

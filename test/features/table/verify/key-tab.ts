@@ -29,6 +29,8 @@ await verify('key-tab', {}, async (_, { check, directory }) => {
     const page = await browser.newPage()
     const errors: string[] = []
     page.on('pageerror', ({ message }) => errors.push(message))
+    await page.goto(/^console: (.*)/m.exec(broker.output)![1]!)
+    await page.getByText('All is well').waitFor()
     await page.goto(`http://${http}/console/#/topic?name=prices&tab=key`)
 
     const lookUp = async (key: string, writtenAs: string, expected: RegExp) => {

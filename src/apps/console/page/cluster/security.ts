@@ -100,7 +100,7 @@ export function showSecurity(context: ViewContext): void {
 }
 
 function showTab<Row>(context: ViewContext, { name, note, columns, add, actions }: Tab<Row>): void {
-  const { main, access, signal } = context
+  const { main, signal } = context
   const buttons = (row: Row) => element('span', { class: 'actions' }, ...actions!(row, () => list.reload()))
   const list = listing<Row>({
     context,
@@ -109,9 +109,9 @@ function showTab<Row>(context: ViewContext, { name, note, columns, add, actions 
     sorting: { by: columns[0]!.sort!, isDescending: false },
     get: (query) => get<Page<Row>>(name, query, signal),
     others: () => ({ tab: name }),
-    columns: actions && access.mayChange ? [...columns, { title: '', cell: buttons }] : columns,
+    columns: actions ? [...columns, { title: '', cell: buttons }] : columns,
   })
-  const adding = add && access.mayChange ? button(add[0], () => add[1](list.reload)) : null
+  const adding = add ? button(add[0], () => add[1](list.reload)) : null
   fill(
     main,
     element('h1', {}, 'Security'),

@@ -43,8 +43,7 @@ export function showMessages(context: ViewContext, section: HTMLElement, topic: 
     const { from, text: wanted } = read()
     if (from === 'newest' && wanted === '') start()
   }
-  const hidden = !context.access.mayChange
-  const replaying = button('Replay', () => replay(topic, table.chosen, onProduced), { hidden })
+  const replaying = button('Replay', () => replay(topic, table.chosen, onProduced))
   const exporting = button('Export', () =>
     exportMessages(topic, table.chosen.length > 0 ? table.chosen : table.messages, report),
   )
@@ -60,7 +59,7 @@ export function showMessages(context: ViewContext, section: HTMLElement, topic: 
     report('')
     start()
   })
-  const producing = button('Produce', () => produce(topic, onProduced), { hidden })
+  const producing = button('Produce', () => produce(topic, onProduced))
   const actions = element('div', { class: 'actions' }, producing, replaying, exporting)
   fill(section, form, element('div', { class: 'record-bar' }, bar, actions), note, table.element, below)
   start()

@@ -9,8 +9,6 @@ import type { Disk, DiskFile, OpenMode } from '../../../../base/lib/env.ts'
 export const COPY_SUFFIX = '.copy'
 /** The suffixes are those under which a file is written before it gets its name. */
 const COPIED = /\/(\d{20}\.log|\d{20}-\d{10}\.checkpoint|quorum-state)(\.part|\.fetched|\.taking|\.tmp)?$/
-/** See private-files.ts. */
-const IS_PRIVATE = true
 
 export function hasCopy(path: string): boolean {
   return COPIED.test(path)
@@ -25,7 +23,7 @@ export class CopyingDisk implements Disk {
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
-    const file = await this.#disk.open(path, mode, IS_PRIVATE)
+    const file = await this.#disk.open(path, mode)
     return mode !== 'read' && hasCopy(path) ? new CopiedFile(this.#disk, file) : file
   }
 
@@ -39,10 +37,6 @@ export class CopyingDisk implements Disk {
   async remove(path: string): Promise<void> {
     if (hasCopy(path)) await this.#disk.remove(path + COPY_SUFFIX)
     await this.#disk.remove(path)
-  }
-
-  makePrivate(path: string): Promise<void> {
-    return this.#disk.makePrivate(path)
   }
 
   list(path: string): Promise<string[]> {
@@ -130,7 +124,7 @@ class CopiedFile implements DiskFile {
   }
 
   async #openCopy(): Promise<DiskFile> {
-    this.#copy ??= await this.#disk.open(this.path + COPY_SUFFIX, 'write', IS_PRIVATE)
+    this.#copy ??= await this.#disk.open(this.path + COPY_SUFFIX, 'write')
     return this.#copy
   }
 }

@@ -15,6 +15,7 @@ import { mkdir, readdir, stat, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { LIMITS } from '../../../../base/config/limits.ts'
 import type { DiskFile } from '../../../../base/lib/env.ts'
+import { makePrivate, PRIVATE_DIRECTORY } from '../../../../base/lib/private-files.ts'
 import { realDisk as disk } from '../../../../base/lib/real-env.ts'
 import type { LockFolder } from './folder-lock.ts'
 import { type ByteRange, OBJECT_BYTES_MAX, type Store, type StoredObject } from './store.ts'
@@ -156,8 +157,10 @@ export class DirectoryStore implements Store {
 
     const parent = dirname(folder)
     await this.#makeFolder(parent)
-    await mkdir(this.#pathOf(folder)).catch((error) => {
+    await mkdir(this.#pathOf(folder), PRIVATE_DIRECTORY).catch(async (error) => {
       if (error.code !== 'EEXIST') throw error
+      // A folder may have been made for all users, or copied here. One that another user owns stays as it is.
+      if (parent === '.') await makePrivate(this.#pathOf(folder)).catch(() => undefined)
     })
     await disk.syncDirectory(this.#pathOf(parent))
   }
