@@ -29,7 +29,10 @@ afterAll(async () => {
 test.each([...new Set(blocks.map(({ page }) => page))])('the commands of %s print what it says', async (page) => {
   for (const { lines, output } of blocks.filter((block) => block.page === page)) {
     let printed: string[] = []
-    for (const line of lines) {
+    for (const line of lines
+      .join('\n')
+      .replaceAll(/\\\n +/g, '')
+      .split('\n')) {
       printed = await millrace(line.replace(/^millrace | +#.*/g, ''))
       expect(printed, line).toContain('exit 0')
     }

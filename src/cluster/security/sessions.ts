@@ -40,6 +40,8 @@ export interface SessionsOptions {
   readonly listeners: Readonly<Record<string, ListenerSecurity>>
   /** Resolves to the users and tokens that may log in now. */
   readonly metadata: () => Promise<MetadataImage>
+  /** Until the thread's image has caught up with the quorum, it may lack users who can log in. */
+  readonly isCurrent: () => boolean
   readonly tokens: TokenSecrets | null
   readonly verifyJwt: (listenerName: string, token: string) => Promise<JwtVerdict>
   /** It stands in while the metadata has no decoy key. */
@@ -86,7 +88,7 @@ export class Sessions {
 
   follow(image: MetadataImage): void {
     this.#image = image
-    const endingsOf = () => logoutCountOf(image) + image.security.removalCount
+    const endingsOf = () => logoutCountOf(image) + image.security.removalCount + Number(this.#hasAllUsers)
     let endings = endingsOf()
     const batchApplied = () => {
       if (endings === endingsOf()) return
@@ -200,14 +202,18 @@ export class Sessions {
     }
   }
 
+  get #hasAllUsers(): boolean {
+    return this.#options.isCurrent() && this.#image !== null && this.#image.features.size > 0
+  }
+
   #whyEnded(principal: string, proof: Proof): string | null {
     const image = this.#image
     const { credential } = proof
     if (credential?.type === 'signing-key' && this.#withdrawnKeys.has(credential.id))
       return 'its signing key is withdrawn'
     if (image === null) return null
-    if (credential?.type === 'password' && !image.security.users.has(principal.slice('User:'.length)))
-      return 'its user is deleted'
+    const isDeleted = this.#hasAllUsers && !image.security.users.has(principal.slice('User:'.length))
+    if (credential?.type === 'password' && isDeleted) return 'its user is deleted'
     // A token's life may have been shortened since the login.
     const endMs =
       credential?.type === 'token' ? (image.security.tokens.get(credential.id)?.expirationTimestamp ?? 0) : null

@@ -208,11 +208,8 @@ describe('a follower adapts its log to the leader', () => {
     const records = leadersBatch(['a', 'b', 'c'], 38)
     second.respond(SESSION, topicId, { records, highWatermark: 41, logStartOffset: 40 })
     const third = await nextOf(topicId)
-    expect(third.partitions).toMatchObject([{ fetchOffset: 41 }])
-    third.respond(SESSION, topicId, { highWatermark: 41, logStartOffset: 40 })
-    const fourth = await nextOf(topicId)
-    expect(fourth.partitions).toMatchObject([{ fetchOffset: 41, logStartOffset: 40 }])
-    fourth.respond(SESSION)
+    expect(third.partitions).toMatchObject([{ fetchOffset: 41, logStartOffset: 40 }])
+    third.respond(SESSION)
     await lead(partition)
   })
 

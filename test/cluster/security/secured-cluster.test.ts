@@ -146,7 +146,7 @@ test('an unknown user has one salt on all nodes and listeners, and another as a 
   expect(salts).not.toContain(await saltOfNobody(ports[0]!, ',tokenauth=true'))
 })
 
-test("a deleted user's tokens end, the audit log names them, and an open connection gets no new one", async () => {
+test("a deleted user's tokens end, the audit log names them, and an open connection ends", async () => {
   const port = cluster.portOf(1)
   const tokenId = await as('admin', port, async (admin) => {
     await setScramPassword(admin, 'dave', 'dave')
@@ -154,8 +154,7 @@ test("a deleted user's tokens end, the audit log names them, and an open connect
     await logIn(dave, { mechanism, username: 'dave', password: 'dave' })
     const { tokenId } = await createToken(dave)
     await admin.call(alterUserScramCredentialsApi, { deletions: [{ name: 'dave', mechanism: 1 }], upsertions: [] })
-    expect((await createToken(dave)).errorCode).toBe(ErrorCode.DelegationTokenRequestNotAllowed)
-    dave.close()
+    await expect(createToken(dave)).rejects.toThrow('ended')
     return tokenId
   })
   const line = new RegExp(`"User:admin".*"token ${tokenId} of dave".*have ended with their user dave`)

@@ -58,6 +58,7 @@ export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
   const sessions = new Sessions({
     listeners,
     metadata: loginMetadata,
+    isCurrent,
     tokens,
     verifyJwt,
     ownDecoyKey,
