@@ -22,8 +22,14 @@ export function readPem(text: string, passwords: Passwords): StoreContents {
   // A value from a container's environment often has its line ends as two characters.
   for (const { label, body } of blocksOf(text.replace(/\\[rn]/g, '\n'))) {
     if (/^(TRUSTED |X509 )?CERTIFICATE$/.test(label)) contents.certificates.push(certificateOf(derOf(label, body)))
-    else if (label.endsWith('PRIVATE KEY')) contents.keys.push(() => keyOf(label, body, keyPasswordOf(passwords)))
-    else if (label.endsWith('CERTIFICATE REQUEST') && !text.includes('CERTIFICATE-----')) {
+    else if (label.endsWith('PRIVATE KEY')) {
+      contents.keys.push(() => {
+        // Kafka takes several keys only from the formats that give each its own entry.
+        if (contents.keys.length > 1)
+          throw new StoreError(`has ${contents.keys.length} private keys, and PEM may have one`)
+        return keyOf(label, body, keyPasswordOf(passwords))
+      })
+    } else if (label.endsWith('CERTIFICATE REQUEST') && !text.includes('CERTIFICATE-----')) {
       throw new StoreError('has a certificate request instead of the certificate that an authority issues for it')
     } else if (label === 'PKCS7')
       throw new StoreError('has a PKCS#7 bundle: `openssl pkcs7 -print_certs` gives its certificates')

@@ -14,20 +14,24 @@ const CHAIN_MAX = 10
 /** Each certificate of a keystore may cost the check of a signature for each link of the chain. */
 const KEYSTORE_CERTIFICATES_MAX = 500
 
-/** Returns the private key and its chain, in PEM. The certificate of the key comes first. */
+/**
+ * Returns the private key and its chain, in PEM. The certificate of the key comes first. Of several keys it takes the
+ * one with the best certificate, and that of an authority last.
+ */
 export function readKeystore(store: StoreSettings): { key: string; cert: string } {
   return withStore(store, ({ keys, certificates }) => {
     if (keys.length === 0)
       throw new StoreError('has no private key: a keystore has the key and its certificates together')
-    if (keys.length > 1)
-      throw new StoreError(`has ${keys.length} private keys, and millrace does not guess which one is meant`)
     if (certificates.length === 0)
       throw new StoreError('has no certificate: a keystore has the key and its certificates together')
     if (certificates.length > KEYSTORE_CERTIFICATES_MAX)
       throw new StoreError(`has more than ${KEYSTORE_CERTIFICATES_MAX} certificates`)
-    const key = keys[0]!()
-    const [leaf] = certificates.filter((certificate) => certificate.checkPrivateKey(key)).sort(bestFirst)
-    if (leaf === undefined) throw new StoreError('has a private key that belongs to none of its certificates')
+    const pairs = keys
+      .map((decrypt) => decrypt())
+      .flatMap((key) => certificates.filter((each) => each.checkPrivateKey(key)).map((leaf) => ({ key, leaf })))
+      .sort((a, b) => Number(a.leaf.ca) - Number(b.leaf.ca) || bestFirst(a.leaf, b.leaf))
+    if (pairs.length === 0) throw new StoreError('has a private key that belongs to none of its certificates')
+    const { key, leaf } = pairs[0]!
     return { key: key.export({ format: 'pem', type: 'pkcs8' }).toString(), cert: chainOf(leaf, certificates).join('') }
   })
 }

@@ -2,6 +2,7 @@
 //
 // The files in files/ are from keytool of Java 17, and their keys protect nothing. java8.p12 has the ciphers of Java 8
 // (-J-Dkeystore.pkcs12.legacy), and both truststores have the certificate of java17.p12.
+// three-keys.p12, from Java 25, has the keys of an authority and of two certificates that it has issued.
 import { execFileSync } from 'node:child_process'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -35,6 +36,12 @@ function store(
 ): StoreSettings {
   return { setting: 'ssl.keystore', location: authority.write(contents), pem: null, password, keyPassword }
 }
+
+test('of several keys, the issued one that expires last is used', () => {
+  const { key, cert } = readKeystore(store(fixture('three-keys.p12'), 'store-secret'))
+  const leaf = new X509Certificate(cert)
+  expect([leaf.subject, leaf.checkPrivateKey(createPrivateKey(key))]).toEqual(['CN=node', true])
+})
 
 describe('PEM', () => {
   test.each<[string, string | Buffer]>([
