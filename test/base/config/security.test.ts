@@ -350,7 +350,7 @@ describe('config providers', () => {
   ]
 
   test('they resolve variables in the file, the options and the environment, once, and no secret shows', () => {
-    file('password', 'hush-1\n')
+    file('password', 'hush-1\n\n')
     const jaas = `${PLAIN} required user_a="${variable(`dir:${directory}:password`)}" user_b="${variable('env:B')}";`
     const { settings, warnings, notes } = loadSettings({
       file: file(
@@ -511,7 +511,7 @@ describe('no setting of TLS or SASL is dropped in silence', () => {
   test('a client names those that its protocol does not use', () => {
     const entries = Object.entries({
       'security.protocol': 'SSL',
-      'ssl.ca.location': '/ca.pem',
+      'ssl.curves.list': 'X25519',
       'sasl.mechanism': 'PLAIN',
     })
     const warnings: string[] = []
@@ -521,7 +521,7 @@ describe('no setting of TLS or SASL is dropped in silence', () => {
       (line) => warnings.push(line),
     )
     expect(warnings).toEqual([
-      'these settings have no effect with security.protocol=SSL (file): ssl.ca.location, sasl.mechanism',
+      'these settings have no effect with security.protocol=SSL (file): ssl.curves.list, sasl.mechanism',
     ])
   })
 })

@@ -1,5 +1,5 @@
-// A client.properties as Kafka's tools take it: the profile, or the file of --command-config. The commands use its
-// brokers, its security and its schema registry, and no other setting.
+// A client.properties as Kafka's tools or kcat take it: the profile, or the file of --command-config. The commands use
+// its brokers, its security and its schema registry, and no other setting.
 //
 // A typo in it must not silently send a command to the default broker, which may belong to another cluster, or send it
 // unencrypted.
@@ -13,6 +13,7 @@ import type { Given } from '../../../base/config/values.ts'
 import { type ClientSecurity, clientSecurityOf, PLAINTEXT } from '../../../client/security.ts'
 
 const BROKERS = 'bootstrap.servers'
+const BROKERS_IN_KCAT = 'metadata.broker.list'
 const PROTOCOL = 'security.protocol'
 const REGISTRY = 'schema.registry.url'
 const KNOWN_NAMES = new KnownNames([BROKERS, PROTOCOL])
@@ -31,7 +32,9 @@ export class Profile {
     const problems: string[] = []
     this.path = path
     this.#warn = warn
-    this.#settings = readSettingsFile(path, problems, [])
+    this.#settings = readSettingsFile(path, problems, []).map((setting) =>
+      setting.key === BROKERS_IN_KCAT ? { ...setting, key: BROKERS } : setting,
+    )
     if (problems.length > 0) throw new Error(problems[0])
     for (const setting of this.#settings) this.#checkSpelling(setting)
   }
@@ -51,12 +54,17 @@ export class Profile {
       .filter(
         ({ key }) => key === PROTOCOL || key === REGISTRY || /^(ssl\.|sasl\.|config\.providers)[\w.-]*$/.test(key),
       )
-      .map(({ key, text }) => [key, key.endsWith('.location') && /^[^$]+$/.test(text) ? resolve(text.trim()) : text])
+      .map(({ key, text }) => [
+        key,
+        key.endsWith('.location') && /^(?!probe\s*$)[^$]+$/.test(text) ? resolve(text.trim()) : text,
+      ])
   }
 
   /** Other users can read the file, and it has a secret. */
   get isExposed(): boolean {
-    const hasSecret = this.#settings.some(({ key }) => /\.(password|secret|jaas\.config|keystore\.key)$/.test(key))
+    const hasSecret = this.#settings.some(({ key }) =>
+      /\.(password|secret|jaas\.config|keystore\.key|key\.pem)$/.test(key),
+    )
     return hasSecret && process.platform !== 'win32' && (statSync(this.path).mode & 0o044) !== 0
   }
 

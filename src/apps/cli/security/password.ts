@@ -31,14 +31,14 @@ export function askSecret(prompt: string): Promise<string> {
   })
 }
 
-/** A byte order mark and one line end are not part of the password. */
+/** A byte order mark and the line ends at its end are not part of the password. */
 async function passwordOf(input: Readable, source: string): Promise<string> {
   const text = await boundedBytes(input, BYTES_MAX)
     .then(decodeText)
     .catch(({ code, message }) => {
       throw new InputError(`no password can be read from ${source}: ${code ?? message}`)
     })
-  return checked(text.replace(/\r?\n$/, ''), source)
+  return checked(text.replace(/[\r\n]+$/, ''), source)
 }
 
 function checked(password: string, source: string): string {

@@ -67,8 +67,8 @@ function provide(
     }
     case `${PACKAGE}DirectoryConfigProvider`:
       if (basename(key) !== key) throw new Error(`${key} is not the name of a file in ${path}`)
-      // An editor ends the file with a newline, which would break a JAAS text in the middle of a quoted value.
-      return readAllowed(join(path, key), setting('param.allowed.paths'), decodeText).replace(/\r?\n$/, '')
+      // An editor ends the file with line ends, which would break a JAAS text in the middle of a quoted value.
+      return readAllowed(join(path, key), setting('param.allowed.paths'), decodeText).replace(/[\r\n]+$/, '')
     default:
       throw new Error(
         `config.providers.${name}.class is none of FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider in ${PACKAGE.slice(0, -1)}`,

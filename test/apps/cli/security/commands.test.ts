@@ -141,7 +141,7 @@ test('a password comes from stdin, a file or the generator, and a new one ends a
   })
 
   const odd = ' p"ä\\ß€; #'
-  writeFileSync(join(root, 'password'), `\ufeff${odd}\r\n`)
+  writeFileSync(join(root, 'password'), `\ufeff${odd}\r\n\r\n`)
   const file = await newUser('d=ö,"', ` --password-file ${join(root, 'password')}`)
   expect([await logsIn('d=ö,"', odd), statSync(file).mode & 0o777]).toEqual([true, 0o600])
   expect(await withFile(file, 'topic list')).toContain('exit 0')
