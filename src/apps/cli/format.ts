@@ -1,14 +1,14 @@
 // `millrace format`: prepares the log directories of a cluster's node before its first start, with the options of
 // Apache Kafka's `kafka-storage format`. A single node needs no formatting.
 //
-// Exit code 0: all directories are formatted. 1: nothing was written, and the reason is on stderr.
+// Exit code 0: the node can start. 1: nothing was written, and the reason is on stderr.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { SettingsError } from '../../base/config/settings.ts'
 import { collect } from './arguments.ts'
 import type { Terminal } from './terminal.ts'
 
 interface FormatOptions {
-  readonly clusterId: string
+  readonly clusterId?: string
   readonly config?: string
   readonly override: readonly string[]
   readonly standalone?: boolean
@@ -25,7 +25,12 @@ export function addFormatCommand(parent: Command, terminal: Terminal): void {
   parent
     .command('format')
     .description('Format the log directories of a cluster node. A single node needs no formatting.')
-    .requiredOption('-t, --cluster-id <id>', 'the cluster id; the same on all nodes', parseClusterId)
+    .argument('[server.properties]', 'the same as --config, so that a script can pass on the arguments of start')
+    .option(
+      '-t, --cluster-id <id>',
+      'the cluster id; the same on all nodes (default: that of the controllers, or a random one if none has any)',
+      parseClusterId,
+    )
     .option(
       '-c, --config <server.properties>',
       'the settings file of the node; without it, the KAFKA_… variables are read',
@@ -54,7 +59,7 @@ export function addFormatCommand(parent: Command, terminal: Terminal): void {
       [],
     )
     .option('-g, --ignore-formatted', 'skip directories that are already formatted')
-    .action((options: FormatOptions) => format(options, terminal))
+    .action((file: string | undefined, options: FormatOptions) => format(options.config ?? file, options, terminal))
 }
 
 /** The id is written to meta.properties and sent in requests between nodes, so its characters are restricted. */
@@ -65,7 +70,7 @@ function parseClusterId(text: string): string {
   return text
 }
 
-async function format(options: FormatOptions, terminal: Terminal): Promise<void> {
+async function format(file: string | undefined, options: FormatOptions, terminal: Terminal): Promise<void> {
   const fail = (message: string) => {
     terminal.writeError(`millrace: ${message}`)
     terminal.setExitCode(1)
@@ -73,7 +78,7 @@ async function format(options: FormatOptions, terminal: Terminal): Promise<void>
   try {
     // It is loaded lazily, so that the other commands do not need the add-on.
     const { formatNode } = await import('../../server/broker/directories/formatting.ts')
-    const { config: file, override: overrides } = options
+    const { override: overrides } = options
     const sources = { ...(file !== undefined && { file }), overrides, environment: process.env }
     for (const { path, directoryId, isKept } of await formatNode(sources, options)) {
       terminal.writeOut(`${isKept ? 'kept' : 'formatted'} ${path}: directory ${directoryId}`)

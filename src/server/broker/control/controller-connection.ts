@@ -232,7 +232,7 @@ async function rawResponse(login: Login, token: Buffer): Promise<Uint8Array> {
 }
 
 /** A whole response, including its size field. */
-function responseFrame(
+export function responseFrame(
   { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId }: RequestHeader,
   writeBody: WriteBody,
 ): Uint8Array {

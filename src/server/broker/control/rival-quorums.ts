@@ -19,7 +19,11 @@ import { isSameReplica, type ReplicaKey } from '../../../cluster/raft/machine/re
 
 const TIMEOUT_MS = 1000
 const INTERVAL_MS = 1000
-const CONTROLLERS = { includeClusterAuthorizedOperations: false, endpointType: 2, includeFencedBrokers: false }
+export const DESCRIBE_CONTROLLERS = {
+  includeClusterAuthorizedOperations: false,
+  endpointType: 2,
+  includeFencedBrokers: false,
+}
 export const DESCRIBE_METADATA_QUORUM = {
   topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }],
 }
@@ -97,7 +101,7 @@ export class RivalQuorums {
     const { connect, clusterId, self } = this.#options
     const client = await connect(address, 'millrace', TIMEOUT_MS)
     try {
-      if ((await client.request(describeCluster, CONTROLLERS)).clusterId !== clusterId) return null
+      if ((await client.request(describeCluster, DESCRIBE_CONTROLLERS)).clusterId !== clusterId) return null
       const quorum = (await client.request(describeQuorum, DESCRIBE_METADATA_QUORUM)).topics[0]?.partitions[0]
       if (quorum?.errorCode !== ErrorCode.None || quorum.currentVoters.length === 0) return null
       const voters = quorum.currentVoters.map((each) => ({ id: each.replicaId, directoryId: each.replicaDirectoryId }))

@@ -1,4 +1,6 @@
-// Turns the options of `millrace format` into a cluster's initial voters, feature levels and SCRAM credentials.
+// Turns the options of `millrace format` into a cluster's id, initial voters, feature levels and SCRAM credentials.
+import { join } from 'node:path'
+import { formatAddress } from '../../../base/config/listeners.ts'
 import { loadSettings, type Settings, type SettingsSources } from '../../../base/config/settings.ts'
 import type { Env } from '../../../base/lib/env.ts'
 import { realEnv } from '../../../base/lib/real-env.ts'
@@ -25,12 +27,13 @@ import {
   type Formatting,
   formatDirectories,
 } from '../../../cluster/raft/store/format-directories.ts'
-import { readLogDirectory } from '../../../cluster/raft/store/log-directory.ts'
+import { META_PROPERTIES, readLogDirectory } from '../../../cluster/raft/store/log-directory.ts'
 import { locateMetadata } from '../../../cluster/raft/store/metadata-location.ts'
-import { isClusterNew } from '../new-cluster.ts'
+import { type FoundCluster, findCluster } from '../new-cluster.ts'
 
 export interface FormattingOptions {
-  readonly clusterId: string
+  /** Without it, the node takes the id of its controllers, or a random one if the cluster is new. */
+  readonly clusterId?: string
   readonly standalone?: boolean
   readonly standaloneIfNew?: boolean
   readonly initialControllers?: string | false
@@ -43,32 +46,63 @@ export interface FormattingOptions {
 const METADATA = 'metadata.version'
 
 type RandomBytes = (count: number) => Uint8Array
+type Plan = Omit<Formatting, 'clusterId'>
 
-/** Throws, with the reason, if nothing was written. */
+/** Returns no directory if the start needs no formatting. Throws, with the reason, if nothing could be written. */
 export async function formatNode(
   sources: SettingsSources,
   options: FormattingOptions,
 ): Promise<readonly FormattedDirectory[]> {
   const { settings } = loadSettings(sources)
   const env = realEnv()
+  const { disk } = env
+  const path = await locateMetadata(disk, settings['log.dirs'], settings['metadata.log.dir'])
+  // A start can tell a new disk from a missing one, and mends a damaged identity, so it does all that it can itself.
+  if (options.clusterId === undefined && options.ignoreFormatted) {
+    if ((await disk.exists(join(path, META_PROPERTIES))) || (formatsItself(settings) && !hasFirstRecords(options)))
+      return []
+  }
   const { standaloneIfNew = false, standalone = standaloneIfNew } = options
   // The options are validated before any other node is asked.
-  const formatting = formattingOf({ ...options, standalone }, settings, (count) => env.random.bytes(count))
-  const joins = standaloneIfNew && !(await isFirstNode(env, settings))
-  return formatDirectories(env, loadNative().crc32c, joins ? { ...formatting, voters: null } : formatting)
+  const plan = formattingOf({ ...options, standalone }, settings, (count) => env.random.bytes(count))
+  const stored = (await disk.exists(path)) ? await readLogDirectory(disk, path) : null
+  // A node that has its metadata asks nobody, so that it can restart while the others are down.
+  const { clusterId, isNew } =
+    stored === null
+      ? await clusterOf(options, plan, settings, env)
+      : { clusterId: options.clusterId ?? stored.clusterId, isNew: false }
+  const voters = standaloneIfNew && !isNew ? null : plan.voters
+  return formatDirectories(env, loadNative().crc32c, { ...plan, clusterId, voters })
 }
 
-/** A node that has its metadata asks nobody, so that it can restart while the others are down. */
-async function isFirstNode({ disk, clock }: Env, settings: Settings): Promise<boolean> {
-  const path = await locateMetadata(disk, settings['log.dirs'], settings['metadata.log.dir'])
-  if ((await disk.exists(path)) && (await readLogDirectory(disk, path)) !== null) return false
-  return isClusterNew(settings, controllerEndpoint(settings), clock)
+function formatsItself({ cluster }: Settings): boolean {
+  return cluster === null || cluster.isSoleController
 }
 
-function formattingOf(options: FormattingOptions, settings: Settings, random: RandomBytes): Formatting {
+function hasFirstRecords({ releaseVersion, feature = [], addScram = [] }: FormattingOptions): boolean {
+  return releaseVersion !== undefined || feature.length + addScram.length > 0
+}
+
+/** The founder is the first voter with the lowest id. */
+async function clusterOf(options: FormattingOptions, plan: Plan, settings: Settings, env: Env): Promise<FoundCluster> {
+  const { clusterId, standalone = false, standaloneIfNew: asksIfNew = false } = options
+  if (formatsItself(settings) || standalone || (clusterId !== undefined && !asksIfNew))
+    return { clusterId: clusterId ?? randomUuid(env.random.bytes), isNew: true }
+
+  const { voters, bootstrap } = settings.cluster!
+  const first = plan.voters?.map(({ id, endpoints }) => ({ ...endpoints[0]!, id })) ?? voters
+  const isFounder = first.length > 0 && Math.min(...first.map(({ id }) => id)) === plan.nodeId
+  const self = settings['process.roles'].includes('controller') ? formatAddress(controllerEndpoint(settings)) : null
+  const others =
+    first.length > 0 && !asksIfNew
+      ? first.filter(({ id }) => id !== plan.nodeId)
+      : bootstrap.filter((server) => formatAddress(server) !== self)
+  return findCluster(settings, { others, clusterId, isFounder, asksIfNew }, env)
+}
+
+function formattingOf(options: FormattingOptions, settings: Settings, random: RandomBytes): Plan {
   const voters = votersOf(options, settings, random)
   return {
-    clusterId: options.clusterId,
     nodeId: settings['node.id'],
     paths: settings['log.dirs'],
     metadataLogDir: settings['metadata.log.dir'],
