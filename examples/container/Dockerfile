@@ -17,9 +17,10 @@ COPY examples/container/start.sh /opt/millrace/
 RUN npm install --global /opt/millrace/millrace-*.tgz \
   && rm -r /opt/millrace/millrace-*.tgz ~/.npm \
   && install --directory --owner=node --group=node /var/lib/millrace
-ENV KAFKA_LOG_DIRS=/var/lib/millrace \
-    KAFKA_LISTENERS=PLAINTEXT://:9092 \
-    KAFKA_MILLRACE_HTTP_LISTENER=0.0.0.0:9644
+# These defaults yield to a settings file, an option and every KAFKA_… variable.
+ENV MILLRACE_IMAGE_LOG_DIRS=/var/lib/millrace \
+    MILLRACE_IMAGE_LISTENERS=PLAINTEXT://:9092 \
+    MILLRACE_IMAGE_MILLRACE_HTTP_LISTENER=0.0.0.0:9644
 USER node
 WORKDIR /var/lib/millrace
 VOLUME /var/lib/millrace

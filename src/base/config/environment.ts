@@ -1,11 +1,14 @@
 // Reads settings from environment variables, by the rule of Apache Kafka's container image: KAFKA_LOG_RETENTION_MS is
 // log.retention.ms.
 //
+// The container image has its defaults in variables of its own, such as MILLRACE_IMAGE_LOG_DIRS, which yield to every
+// other source. A KAFKA_… variable of the image could not be told from one of its user.
+//
 // Only the command reads them. An embedded broker does not, since the variables belong to its host program.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { DEFINITIONS } from './definitions.ts'
-import { factsOf, KNOWN_NAMES, quote } from './given.ts'
+import { factsOf, KNOWN_NAMES, quote, ZOOKEEPER } from './given.ts'
 import { countsWhenEmpty, isAboutSecurity, javaTlsWarnings, securitySettingOf } from './security/variables.ts'
 import { topicConfigs } from './topic-configs.ts'
 import type { Given } from './values.ts'
@@ -14,6 +17,10 @@ export type Environment = Readonly<Record<string, string | undefined>>
 
 /** These variables configure the JVM and its logging. */
 const JAVA_VARIABLE = /^KAFKA_(VERSION|HOME|(\w+_)?OPTS|JMX_\w+|(TOOLS_)?LOG4J_\w+)$/
+
+/** Bitnami's image puts KAFKA_CFG_ before the same names. There too, the variable without CFG_ wins. */
+const USER_VARIABLE = /^KAFKA_(?:CFG_)?([\w-]+)$/
+const IMAGE_VARIABLE = /^MILLRACE_IMAGE_(\w+)$/
 
 /** Each group has synonyms of one setting. If one of them is set, variables for the others are ignored. */
 const SYNONYMS: readonly (readonly string[])[] = [
@@ -30,37 +37,73 @@ export function addEnvironment(
   warnings: string[],
   notes: string[],
 ): void {
+  const strongerThan = ({ key }: Given) =>
+    (SYNONYMS.find((group) => group.includes(key)) ?? [key]).map((name) => given.get(name)).find(Boolean)
   const added = readEnvironment(environment, warnings).filter((entry) => {
-    const names = SYNONYMS.find((group) => group.includes(entry.key)) ?? [entry.key]
-    const stronger = names.map((name) => given.get(name)).find((other) => other !== undefined)
+    const stronger = strongerThan(entry)
     if (stronger !== undefined) warnings.push(`${quote(entry)} is overruled by ${quote(stronger)}`)
-    return stronger === undefined && !isDataElsewhere(entry, warnings)
+    return stronger === undefined
   })
   for (const entry of added) given.set(entry.key, entry)
-  const advertised = added.find(({ key }) => key === 'advertised.listeners')
-  if (advertised !== undefined && !given.has('listeners')) given.set('listeners', listenersFor(advertised))
   if (added.length > 0) notes.push(`settings from the environment: ${added.map(({ source }) => source).join(', ')}`)
+
+  const advertised = added.find(({ key }) => key === 'advertised.listeners')
+  for (const entry of imageDefaults(environment)) {
+    if (strongerThan(entry) !== undefined) continue
+    const isDerived = entry.key === 'listeners' && advertised !== undefined && !isPublishedPort(advertised, given)
+    given.set(entry.key, isDerived ? listenersFor(advertised) : entry)
+  }
 }
 
-/** Bitnami's image puts KAFKA_CFG_ before the same names. A setting's own variable wins over one that stands for it. */
+/**
+ * Returns a problem if a variable names log directories without data, while the default directory has some. The node
+ * would begin empty beside it.
+ */
+export function validateDirectoryVariable(given: ReadonlyMap<string, Given>, environment: Environment): string[] {
+  const entry = given.get('log.dirs') ?? given.get('log.dir')
+  if (entry === undefined || !USER_VARIABLE.test(entry.source)) return []
+  const hasData = (directory: string) => existsSync(resolve(directory.trim(), 'meta.properties'))
+  const ofImage = imageDefaults(environment).find(({ key }) => key === 'log.dirs')
+  const byDefault = resolve(ofImage?.text ?? DEFINITIONS.get('log.dir')!.default!)
+  if (!hasData(byDefault) || entry.text.split(',').some(hasData)) return []
+  return [`${quote(entry)} has no data, but ${byDefault} has: move that while no broker runs, or remove the variable`]
+}
+
+function imageDefaults(environment: Environment): Given[] {
+  return variablesOf(environment, IMAGE_VARIABLE).filter(({ text }) => text !== '')
+}
+
+/** The order is that of the names, with Bitnami's last, so the order of the environment decides nothing. */
+function variablesOf(environment: Environment, pattern: RegExp): Given[] {
+  const rankOf = (source: string) => Number(source.startsWith('KAFKA_CFG_'))
+  return Object.keys(environment)
+    .sort()
+    .sort((a, b) => rankOf(a) - rankOf(b))
+    .flatMap((source) => {
+      const [, name] = pattern.exec(source) ?? []
+      return name === undefined ? [] : { key: keyOf(name), text: environment[source] ?? '', source }
+    })
+}
+
+/** A setting's own variable wins over one that stands for it. */
 function readEnvironment(environment: Environment, warnings: string[]): Given[] {
   warnings.push(...javaTlsWarnings(environment.KAFKA_OPTS ?? ''))
-  const all = Object.entries(environment).flatMap(([source, text = '']) => {
-    const [, name] = /^KAFKA_(?:CFG_)?([\w-]+)$/.exec(source) ?? []
-    return name === undefined || JAVA_VARIABLE.test(source) ? [] : [{ key: keyOf(name), text, source }]
-  })
-  // Most empty variables count as not set, but an empty cleanup policy keeps all records.
-  const isSet = (entry: Given) =>
-    entry.text.trim() !== '' || entry.key === 'log.cleanup.policy' || countsWhenEmpty(entry, warnings)
-  const known: Given[] = all.filter((entry) => factsOf(entry.key) !== undefined && isSet(entry))
-  for (const unknown of all.filter(({ key }) => factsOf(key) === undefined)) {
-    const entry = securitySettingOf(unknown)
-    const stronger = known.find(({ key }) => key === entry?.key)
-    if (entry === undefined) warnOfUnknown(unknown, warnings)
-    else if (stronger !== undefined) warnings.push(`${quote(entry)} is overruled by ${quote(stronger)}`)
-    else if (isSet(entry)) known.push(entry)
+  const all = variablesOf(environment, USER_VARIABLE).filter(({ source }) => !JAVA_VARIABLE.test(source))
+  const settings = new Map<string, Given>()
+  const add = (entry: Given) => {
+    // Most empty variables count as not set, but an empty cleanup policy keeps all records.
+    if (entry.text.trim() === '' && entry.key !== 'log.cleanup.policy' && !countsWhenEmpty(entry, warnings)) return
+    const stronger = settings.getOrInsert(entry.key, entry)
+    if (stronger !== entry) warnings.push(`${quote(entry)} is overruled by ${quote(stronger)}`)
   }
-  return known
+  const isKnown = ({ key }: Given) => factsOf(key) !== undefined || key === ZOOKEEPER
+  for (const entry of all.filter(isKnown)) add(entry)
+  for (const unknown of all.filter((entry) => !isKnown(entry))) {
+    const entry = securitySettingOf(unknown)
+    if (entry === undefined) warnOfUnknown(unknown, warnings)
+    else add(entry)
+  }
+  return [...settings.values()]
 }
 
 function warnOfUnknown({ key, text, source }: Given, warnings: string[]): void {
@@ -80,20 +123,14 @@ function variableOf(key: string): string {
 }
 
 /**
- * The listeners bind every interface, as in the image, since a container is reached by addresses that are not its own.
+ * A node that only advertises one PLAINTEXT address names the port at which the image's own is published. Kafka's image
+ * gives that no other meaning, since it refuses a node without roles.
  */
-function listenersFor({ text, source }: Given): Given {
-  return { key: 'listeners', text: text.replace(/:\/\/[^,]*:/g, '://0.0.0.0:'), source }
+function isPublishedPort({ text }: Given, given: ReadonlyMap<string, Given>): boolean {
+  return !given.has('process.roles') && /^\s*PLAINTEXT:[^,]*$/i.test(text)
 }
 
-/** Earlier versions ignored the variable, and kept their data in the default directory. That directory stays in use. */
-function isDataElsewhere(entry: Given, warnings: string[]): boolean {
-  if (entry.key !== 'log.dirs' && entry.key !== 'log.dir') return false
-  const hasData = (directory: string) => existsSync(resolve(directory.trim(), 'meta.properties'))
-  const byDefault = DEFINITIONS.get('log.dir')!.default!
-  if (!hasData(byDefault) || entry.text.split(',').some(hasData)) return false
-  warnings.push(
-    `${quote(entry)} does not count, for the data is in ${resolve(byDefault)}: move it while no broker runs`,
-  )
-  return true
+/** The listeners bind every interface, as in Kafka's image, since a container is reached by addresses not its own. */
+function listenersFor({ text, source }: Given): Given {
+  return { key: 'listeners', text: text.replace(/:\/\/[^,]*:/g, '://0.0.0.0:'), source }
 }

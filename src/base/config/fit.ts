@@ -61,7 +61,9 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
   const arenaFitting = Math.floor((memoryEach - SHARD_BYTES) / LIMITS.arenaBlockBytes) * LIMITS.arenaBlockBytes
   const arenaMax = Math.min(arenaWanted, DEFINITIONS.get('millrace.arena.bytes')!.max!)
   const arenaBytes = arenaGiven ?? Math.min(Math.max(arenaLeast, arenaFitting), arenaMax)
-  const isSmaller = arenaGiven === null && isUnset('socket.request.max.bytes')
+  const requestBytesMax = arenaGiven === null ? Math.min(requestBytes, arenaBytes / 2) : requestBytes
+  if (requestBytesMax < requestBytes && !isUnset('socket.request.max.bytes'))
+    report.warn(`socket.request.max.bytes=${requestBytes} counts as ${requestBytesMax}, the most that a shard holds`)
 
   const summary = `${count(threads, 'shard')} with ${megabytes(arenaBytes)} each for requests and recent batches`
   const bytesMax = PROCESS_BYTES + threads * (SHARD_BYTES + arenaBytes)
@@ -78,7 +80,7 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
   return {
     'millrace.shards': shards,
     'millrace.arena.bytes': arenaBytes,
-    'socket.request.max.bytes': isSmaller ? Math.min(requestBytes, arenaBytes / 2) : requestBytes,
+    'socket.request.max.bytes': requestBytesMax,
     'millrace.shard.request.bytes.max': partOf('millrace.shard.request.bytes.max'),
     'millrace.shard.group.bytes.max': partOf('millrace.shard.group.bytes.max'),
     'millrace.shard.index.bytes.max': partOf('millrace.shard.index.bytes.max'),

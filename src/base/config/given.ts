@@ -9,6 +9,9 @@ import type { Given, KeyFacts } from './values.ts'
 
 export const KNOWN_NAMES = new KnownNames([...DEFINITIONS.keys(), ...Object.keys(KAFKA_KEYS)])
 
+/** Kafka 4 does not have this setting, by which the brokers of a ZooKeeper cluster find each other. */
+export const ZOOKEEPER = 'zookeeper.connect'
+
 /** A message shows at most this many characters of a key or a value. */
 const SHOWN_MAX = 200
 

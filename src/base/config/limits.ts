@@ -180,7 +180,7 @@ type LimitedSetting =
   'millrace.arena.bytes' | 'millrace.journal.bytes' | 'socket.request.max.bytes' | 'message.max.bytes'
 
 /** Asserts that the constants fit each other. Returns the problems of settings that don't fit them. */
-export function assertLimits(settings: Readonly<Record<LimitedSetting, number>>): string[] {
+export function assertLimits(settings: Readonly<Record<LimitedSetting, number>>, isJournalSet: boolean): string[] {
   assert((LIMITS.ringSlots & (LIMITS.ringSlots - 1)) === 0, 'ring slots are a power of two')
   assert(LIMITS.ringCreditShare >= 4, 'requests, responses and cancels of both sides fit a ring')
   assert(LIMITS.firstFrameBytesMax < LIMITS.arenaBlockBytes, 'a first frame fits a block')
@@ -204,7 +204,7 @@ export function assertLimits(settings: Readonly<Record<LimitedSetting, number>>)
   }
   const journalBytes = settings['millrace.journal.bytes']
   const batchBytesMax = journalBatchBytesMax(journalBytes)
-  if (settings['message.max.bytes'] > batchBytesMax) {
+  if (isJournalSet && settings['message.max.bytes'] > batchBytesMax) {
     problems.push(
       `message.max.bytes=${settings['message.max.bytes']} is more than the ${batchBytesMax} bytes that a journal of ` +
         `millrace.journal.bytes=${journalBytes} takes at once`,

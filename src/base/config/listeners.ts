@@ -26,7 +26,9 @@ export interface Listener extends Endpoint {
   readonly protocol: SecurityProtocol
 }
 
-const ENDPOINT = /^([A-Za-z0-9_.-]+):\/\/(?:\[([0-9A-Fa-f:.]+(?:%[\w.-]+)?)\]|([\w.%-]*)):([0-9]{1,5})$/
+/** As in Kafka, the brackets around an IPv6 address may be left out. */
+const ENDPOINT =
+  /^([\w.-]+):\/\/(?:\[?([0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*(?:%[\w.-]+)?)\]?|([\w.%-]*)):([0-9]{1,5})$/
 
 export function parseEndpoint(text: string): Endpoint | undefined {
   const match = ENDPOINT.exec(text)

@@ -5,16 +5,17 @@
 
 import type { Machine } from '../lib/machine.ts'
 import { type AddressOverride, parseOverrides } from './connection-limits.ts'
-import type { Values } from './definitions.ts'
+import { DEFINITIONS, type Values } from './definitions.ts'
 import { fitToMachine } from './fit.ts'
 import { journalBytesFor, LIMITS } from './limits.ts'
 import type { Endpoint, Listener, ProcessRole, SecurityProtocol } from './listeners.ts'
 import { parseEndpoint } from './listeners.ts'
 import { RACK_AWARE_SELECTOR } from './replica-selector.ts'
 import type { Report } from './report.ts'
-import { type ClusterSettings, resolveCluster, resolveRoles } from './resolve/cluster.ts'
+import { type ClusterSettings, resolveCluster, resolveQuorum, resolveRoles } from './resolve/cluster.ts'
 import { resolveDirectories, resolveMetadataDirectory } from './resolve/directories.ts'
 import { resolveInterBrokerName, resolveListeners } from './resolve/listeners.ts'
+import { requireOrder } from './resolve/order.ts'
 
 /** The settings whose resolved value has another type than the written one. */
 export interface Resolved {
@@ -54,9 +55,12 @@ export function resolveSettings(
 ): ResolvedValues {
   const nodeId = resolveNodeId(values, report)
   const roles = resolveRoles(values, report)
-  const listeners = resolveListeners(values, roles, machine, report)
+  const quorum = resolveQuorum(values, report)
+  const asVoter = quorum.voters.find(({ id }) => id === nodeId)
+  const listeners = resolveListeners(values, roles, asVoter, machine, report)
   const journalBytes = resolveJournalBytes(values, report)
-  const cluster = resolveCluster(values, nodeId, roles, listeners, machine, canServeOthers, report)
+  const cluster = resolveCluster(values, { nodeId, roles, listeners, ...quorum }, machine, canServeOthers, report)
+  requireOrder(values, report)
   return {
     ...values,
     cluster,
@@ -65,9 +69,7 @@ export function resolveSettings(
     listeners: listeners.all,
     'advertised.listeners': listeners.advertised,
     'listener.security.protocol.map': listeners.protocols,
-    'inter.broker.listener.name': roles.includes('broker')
-      ? resolveInterBrokerName(listeners, cluster === null, report)
-      : values['security.inter.broker.protocol'],
+    'inter.broker.listener.name': resolveInterBrokerName(listeners, roles, cluster === null, report),
     'controller.listener.names': listeners.controllerNames,
     ...resolveReplicaCounts(values, cluster, report),
     'log.dirs': resolveDirectories(values, report),
@@ -90,8 +92,8 @@ export function resolveSettings(
 
 function resolveNodeId(values: Values, report: Report): number {
   const alias = values['broker.id']
-  if (!report.isGiven('broker.id') || alias === -1) return values['node.id']
-  if (alias < 0) report.problem('broker.id', 'is negative')
+  if (!report.isGiven('broker.id')) return values['node.id']
+  if (alias < 0) report.problem('broker.id', 'is negative: give the node an id, or remove the setting')
   if (report.isGiven('node.id') && alias !== values['node.id']) {
     report.problem('broker.id', `differs from node.id=${values['node.id']}: they are the same setting`)
   }
@@ -114,11 +116,15 @@ function resolveReplicaCounts(values: Values, cluster: ClusterSettings | null, r
   return Object.fromEntries(counts) as Record<ReplicaCount, number>
 }
 
-/** Unless it is set, the journal grows to fit `message.max.bytes`, since settings written for Kafka name no journal. */
+/**
+ * Unless it is set, the journal grows to fit `message.max.bytes`, since settings written for Kafka name no journal. A
+ * value that no journal fits stands for "no limit", and long batches then go straight to their segments.
+ */
 function resolveJournalBytes(values: Values, report: Report): number {
   const bytes = values['millrace.journal.bytes']
   if (report.isGiven('millrace.journal.bytes')) return bytes
-  return Math.max(bytes, journalBytesFor(values['message.max.bytes']))
+  const fitting = journalBytesFor(values['message.max.bytes'])
+  return fitting > DEFINITIONS.get('millrace.arena.bytes')!.max! ? bytes : Math.max(bytes, fitting)
 }
 
 function resolveJournalBytesMax(values: Values, journalBytes: number, report: Report): number {
@@ -169,6 +175,9 @@ function resolveOverrides(values: Values, report: Report): AddressOverride[] {
   const key = 'max.connections.per.ip.overrides'
   const overrides = parseOverrides(values[key])
   if (overrides === null) report.problem(key, 'is not a list of host:count')
+  else if (/[[\]]/.test(values[key])) report.problem(key, 'has brackets: write an IPv6 address without them')
+  else if (overrides.length === 0 && values['max.connections.per.ip'] === 0)
+    report.problem('max.connections.per.ip', `keeps everybody out: name the hosts that may connect in ${key}`)
   return overrides ?? []
 }
 

@@ -9,7 +9,7 @@ import { type Machine, thisMachine } from '../lib/machine.ts'
 import type { Resolution } from './config-feature.ts'
 import type { Definition, SettingName, Values } from './definitions.ts'
 import { DEFINITIONS } from './definitions.ts'
-import { addEnvironment, type Environment } from './environment.ts'
+import { addEnvironment, type Environment, validateDirectoryVariable } from './environment.ts'
 import type { OfFeatures } from './features.ts'
 import { CONFIG_FEATURES } from './features.ts'
 import {
@@ -20,6 +20,7 @@ import {
   quote,
   withoutCredentials,
   withoutValue,
+  ZOOKEEPER,
 } from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
@@ -35,7 +36,7 @@ import { Scope } from './security/scope.ts'
 import type { SecuritySettings } from './security/security-settings.ts'
 import { readSettingsFile } from './settings-file.ts'
 import { topicConfigs } from './topic-configs.ts'
-import type { Given, KeyFacts, Value } from './values.ts'
+import type { Given, KeyFacts, Parsed, Value } from './values.ts'
 import { canonicalText, parseValue } from './values.ts'
 
 export type Settings = ResolvedValues &
@@ -91,6 +92,7 @@ export function loadSettings(
   }
   addEnvironment(given, sources.environment ?? {}, warnings, notes)
   resolveVariables(given, sources.environment ?? process.env)
+  problems.push(...validateZooKeeper(given), ...validateDirectoryVariable(given, sources.environment ?? {}))
   // No secret of a feature is ever described.
   const secrets = [...given.values()].filter(({ key }) => isSecretOfFeature(key))
   for (const { key } of secrets) given.delete(key)
@@ -144,7 +146,7 @@ export function loadSettings(
   const settings: Settings = { ...resolved, ...ofFeatures, security, given: textsOf(given.values()) }
   problems.push(...scope.problems)
   warnings.push(...scope.warnings)
-  problems.push(...assertLimits(settings))
+  problems.push(...assertLimits(settings, given.has('millrace.journal.bytes')))
   if (problems.length > 0) throw new SettingsError(limited(problems))
   return { settings: deepFreeze(settings), warnings: [...limited(warnings), ...limited(warningsOfWhole)], notes }
 }
@@ -172,8 +174,29 @@ function byDefault(key: SettingName): Given {
   return { key, text: DEFINITIONS.get(key)!.default ?? '', source: 'default' }
 }
 
+/**
+ * The settings of a ZooKeeper broker name no controller, so each such broker would found a cluster of its own. Kafka
+ * ignores the setting only beside a node's roles and its quorum.
+ */
+function validateZooKeeper(given: ReadonlyMap<string, Given>): string[] {
+  const has = (key: string) => Boolean(given.get(key)?.text.trim())
+  const hasQuorum = has('controller.quorum.voters') || has('controller.quorum.bootstrap.servers')
+  if (!has(ZOOKEEPER) || (has('process.roles') && has('controller.listener.names') && hasQuorum)) return []
+  return [
+    `${ZOOKEEPER} (${given.get(ZOOKEEPER)!.source}) asks for ZooKeeper, which neither millrace nor Kafka 4 uses. For a ` +
+      'single node, remove it. For a cluster, set process.roles, controller.listener.names and controller.quorum.voters',
+  ]
+}
+
+/** As in Kafka, a list loses its repeated members, and must not have an empty one. */
+function parseSetting({ text }: Given, facts: KeyFacts): Parsed {
+  const parsed = parseValue(text, facts)
+  if ('problem' in parsed || !Array.isArray(parsed.value)) return parsed
+  return parsed.value.includes('') ? { problem: 'has a comma too many' } : { value: [...new Set(parsed.value)] }
+}
+
 function take(entry: Given, definition: Definition, written: Record<string, Value | null>, problems: string[]): void {
-  const parsed = parseValue(entry.text, definition)
+  const parsed = parseSetting(entry, definition)
   if ('problem' in parsed) problems.push(`${quote(entry)} ${parsed.problem}`)
   else written[definition.name] = parsed.value
 }
@@ -198,8 +221,8 @@ const TOPIC_DEFAULTS = new Set([...topicConfigs.values()].flatMap(({ synonyms })
 function validateOther(entry: Given, problems: string[], warnings: string[], ignored: string[]): void {
   const facts = factsOf(entry.key)
   if (facts) {
-    const parsed = entry.text.trim() === '' && facts.default === null ? undefined : parseValue(entry.text, facts)
-    const problem = parsed && 'problem' in parsed ? parsed.problem : validateIgnoredSetting(entry.key, entry.text)
+    const parsed = parseSetting(entry, facts)
+    const problem = 'problem' in parsed ? parsed.problem : validateIgnoredSetting(entry.key, entry.text)
     if (problem !== null) problems.push(`${quote(entry)} ${problem}`)
     else if (!TOPIC_DEFAULTS.has(entry.key)) ignored.push(entry.key)
     return

@@ -125,8 +125,8 @@ function parseInteger(text: string, facts: KeyFacts): Parsed {
 }
 
 function parseDouble(text: string, facts: KeyFacts): Parsed {
-  if (!DOUBLE.test(text)) return { problem: 'is not a number (DOUBLE)' }
-  const value = Number(text)
+  if (!DOUBLE.test(text) && text !== 'Infinity') return { problem: 'is not a number (DOUBLE)' }
+  const value = Math.min(Number(text), Number.MAX_VALUE)
   return outsideRange(value, facts) ?? { value }
 }
 

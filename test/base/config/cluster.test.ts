@@ -44,10 +44,56 @@ test('a controller has no listener for clients', () => {
   const { settings } = load(...controller, 'listeners=CONTROLLER://:9093')
   expect(settings['process.roles']).toEqual(['controller'])
   expect(settings['advertised.listeners']).toEqual([
-    { name: 'CONTROLLER', host: 'mill', port: 9093, protocol: 'PLAINTEXT' },
+    { name: 'CONTROLLER', host: '127.0.0.1', port: 9093, protocol: 'PLAINTEXT' },
   ])
   expect(problems(...controller, 'listeners=CONTROLLER://:9093,PLAINTEXT://127.0.0.1:9092')).toEqual([
     expect.stringContaining('has PLAINTEXT for clients, whom a node with process.roles=controller does not serve'),
+  ])
+})
+
+test('a controller listener on all interfaces is advertised as its voter, or by the name of the host', () => {
+  const advertised = (quorum: string) =>
+    load('listeners=PLAINTEXT://:9092,CONTROLLER://0.0.0.0:9093', NAMES, quorum).settings['advertised.listeners'][1]
+  expect(advertised('controller.quorum.voters=1@node-1:19093,2@node-2:9093')).toMatchObject({
+    host: 'node-1',
+    port: 19_093,
+  })
+  expect(advertised('controller.quorum.bootstrap.servers=node-1:9093')).toMatchObject({ host: 'mill', port: 9093 })
+})
+
+test('nodes of all roles may share their advertised listeners', () => {
+  const shared = [NAMES, VOTERS, 'advertised.listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093']
+  const namesOf = (...own: string[]) => load(...shared, ...own).settings['advertised.listeners'].map(({ name }) => name)
+  expect(namesOf('process.roles=broker', 'node.id=7')).toEqual(['PLAINTEXT'])
+  expect(namesOf('process.roles=controller', 'listeners=CONTROLLER://127.0.0.1:9093')).toEqual(['CONTROLLER'])
+})
+
+test('voters are read as Kafka reads them, and win over bootstrap servers', () => {
+  const voters = 'controller.quorum.voters=1@old:1,2@CONTROLLER://[::1]:2,1@:3'
+  const { settings, warnings } = load(...BOTH, voters, 'controller.quorum.bootstrap.servers=localhost:9093')
+  expect(settings.cluster).toMatchObject({
+    voters: [
+      { id: 1, host: 'localhost', port: 3 },
+      { id: 2, host: '::1', port: 2 },
+    ],
+    bootstrap: [],
+  })
+  expect(warnings).toEqual([
+    expect.stringContaining('names a node twice'),
+    expect.stringContaining('has no effect beside'),
+  ])
+})
+
+test("ZooKeeper's address stops a node, unless it is left over beside the settings of KRaft", () => {
+  const zooKeeper = 'zookeeper.connect=localhost:2181'
+  for (const others of [[], ['broker.id=2'], ['process.roles=broker,controller'], [...BOTH, VOTERS]])
+    expect(problems(zooKeeper, ...others)).toEqual([expect.stringContaining('asks for ZooKeeper')])
+  for (const variable of ['KAFKA_ZOOKEEPER_CONNECT', 'KAFKA_CFG_ZOOKEEPER_CONNECT'])
+    expect(() => loadSettings({ overrides: [], environment: { [variable]: 'zk:2181' } })).toThrow(
+      `(${variable}) asks for`,
+    )
+  expect(load(zooKeeper, 'process.roles=broker,controller', ...BOTH, VOTERS).warnings).toEqual([
+    'zookeeper.connect=(hidden) (-o) is unknown and ignored',
   ])
 })
 
@@ -67,10 +113,8 @@ test.each([
   [['process.roles=broker', 'node.id=7', VOTERS], 'names no listener, and the nodes of a cluster reach controllers'],
   [['process.roles=broker', NAMES, VOTERS], 'names node.id=1, which does not have the controller role'],
   [[...BOTH, VOTERS, 'node.id=7'], 'does not name node.id=7, which has the controller role'],
-  [[...BOTH, 'controller.quorum.voters=1@a:1,1@b:2,2@c:3'], 'names a node twice'],
-  [[...BOTH, 'controller.quorum.voters=1@localhost:1,2@localhost:70000'], 'has a port that no node can have'],
-  [[...BOTH, VOTERS, 'controller.quorum.bootstrap.servers=localhost:9093'], 'must not be set beside'],
-  [['process.roles=broker,broker', NAMES], 'names a role twice'],
+  [[...BOTH, 'controller.quorum.voters=1@localhost:1,2@localhost:70000'], 'is not a list of id@host:port'],
+  [[...BOTH, 'controller.quorum.voters=1@localhost:1,2@localhost:0'], 'has a port that no node can have'],
   [['process.roles='], 'names no role'],
   [[...BOTH, VOTERS, 'broker.heartbeat.interval.ms=0'], 'is below 1'],
   [[...BOTH, VOTERS, 'broker.session.timeout.ms=2000'], 'is not above broker.heartbeat.interval.ms=2000'],
@@ -91,7 +135,10 @@ test('a broker that would tell nodes on other hosts to connect to themselves is 
   expect(problems(...broker)).toEqual([
     expect.stringMatching(/^listeners=.*127\.0\.0\.1.*10\.0\.0\.1 is another host: set advertised\.listeners/),
   ])
-  expect(problems(...broker, 'advertised.listeners=PLAINTEXT://localhost:9092')[0]).toMatch(/^advertised\.listeners=/)
+  // The only broker of a cluster may choose loopback, as many compose files do.
+  expect(load(...broker, 'advertised.listeners=PLAINTEXT://localhost:9092').warnings).toEqual([
+    expect.stringMatching(/^PLAINTEXT:\/\/localhost:9092 would tell .* before you add a broker$/),
+  ])
   expect(load(...broker, 'advertised.listeners=PLAINTEXT://10.0.0.7:9092').settings.cluster).not.toBeNull()
   // Both on this machine, whatever it is called.
   const here = broker.with(3, 'controller.quorum.bootstrap.servers=mill:9093')

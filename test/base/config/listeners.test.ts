@@ -23,6 +23,7 @@ test.each([
   ['plaintext://:0', { name: 'PLAINTEXT', host: '', port: 0 }],
   ['IN-SIDE_1://[::1]:65535', { name: 'IN-SIDE_1', host: '::1', port: 65_535 }],
   ['A://[fe80::1%eth0]:1', { name: 'A', host: 'fe80::1%eth0', port: 1 }],
+  ['A://::1:9092', { name: 'A', host: '::1', port: 9092 }],
   ['A://10.0.0.1:1', { name: 'A', host: '10.0.0.1', port: 1 }],
 ])('%s', (text, endpoint) => {
   expect(parseEndpoint(text)).toEqual(endpoint)
@@ -35,7 +36,7 @@ test.each([
   'A://host:',
   'A://host:65536',
   'A://host:-1',
-  'A://::1:9092',
+  'A://h:1:2',
   '://h:1',
   'A://h/:1',
   'A://[h]:1',
@@ -70,8 +71,8 @@ test('by default a listener is advertised as it is bound, and by the host name i
 })
 
 test('an address that no client can connect to is not advertised', () => {
-  expect(problem('listeners=PLAINTEXT://0.0.0.0:9092')).toContain('would tell clients to connect to 0.0.0.0')
-  expect(problem('advertised.listeners=PLAINTEXT://[::]:9092')).toContain('would tell clients to connect to ::')
+  expect(problem('listeners=PLAINTEXT://0.0.0.0:9092')).toContain('clients of PLAINTEXT to connect to 0.0.0.0')
+  expect(load('advertised.listeners=PLAINTEXT://[::]:9092').warnings[0]).toContain('to connect to ::')
   const { settings } = load('listeners=PLAINTEXT://0.0.0.0:9092', 'advertised.listeners=PLAINTEXT://mill.example:19092')
   expect(settings['advertised.listeners'].map(formatEndpoint)).toEqual(['PLAINTEXT://mill.example:19092'])
 })
@@ -93,6 +94,9 @@ test.each([
   ['listeners=PLAINTEXT://127.0.0.1:1,SSL://127.0.0.1:2', 'listener SSL needs a certificate'],
   ['listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT', 'asks for GSSAPI'],
   ['listener.security.protocol.map=PLAINTEXT:TLS', 'asks for TLS on listener PLAINTEXT, which is none of'],
+  ['listener.security.protocol.map=PLAINTEXT:PLAINTEXT,UNUSED:TLS', 'asks for TLS on listener UNUSED'],
+  ['listeners=PLAINTEXT://:1,', 'has a comma too many'],
+  ['controller.listener.names=controller', 'must have controller in upper case'],
   ['listener.security.protocol.map=PLAINTEXT', 'is not a list of NAME:PROTOCOL (PLAINTEXT)'],
   ['advertised.listeners=PLAINTEXT://a:1,SSL://a:2', 'names SSL, which is not in listeners'],
   ['controller.listener.names=CONTROLLER', 'names CONTROLLER, which is not in listeners'],
@@ -105,7 +109,7 @@ test.each([
 test('a controller listener needs no entry in the default map, and is not opened', () => {
   const { settings, warnings } = load(
     'listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://:2',
-    'controller.listener.names=controller',
+    'controller.listener.names=CONTROLLER',
   )
   expect(settings['controller.listener.names']).toEqual(['CONTROLLER'])
   expect(warnings).toEqual(['CONTROLLER://:2 is not opened: this is a single node, which no broker can join'])

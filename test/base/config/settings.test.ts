@@ -122,7 +122,7 @@ test('an unknown key of ours is an error even if none is near', () => {
 })
 
 test.each([
-  'zookeeper.connect=localhost:2181',
+  'zookeeper.session.timeout.ms=18000',
   'inter.broker.protocol.version=3.9',
   'log.message.format.version=3.0',
   'control.plane.listener.name=CONTROL',
@@ -214,7 +214,7 @@ test('any negative retention is for ever, as in Kafka', () => {
 test('broker.id is node.id, and must not contradict it', () => {
   expect(load('broker.id=7').settings['node.id']).toBe(7)
   expect(load('broker.id=7', 'node.id=7').settings['node.id']).toBe(7)
-  expect(load('broker.id=-1').settings['node.id']).toBe(1)
+  expect(problems('broker.id=-1')[0]).toContain('is negative')
   expect(problems('broker.id=7', 'node.id=8')[0]).toContain('differs from node.id=8')
 })
 
@@ -276,7 +276,28 @@ test("memory and journal are as large as Kafka's own settings ask for", () => {
   expect(sizes('message.max.bytes=104857600')).toEqual([804, 804])
   expect(sizes('socket.request.max.bytes=209715200')).toEqual([400, 64])
   expect(problems('message.max.bytes=10485760', 'millrace.journal.bytes=67108864')).toHaveLength(1)
-  expect(problems('socket.request.max.bytes=2000000000')).toHaveLength(1)
+})
+
+test('sizes that stand for "no limit" start a node', () => {
+  const { settings, warnings } = load('message.max.bytes=2147483647', 'socket.request.max.bytes=2147483647')
+  expect(settings['millrace.journal.bytes']).toBe(64 << 20)
+  expect(settings['socket.request.max.bytes']).toBe(settings['millrace.arena.bytes'] / 2)
+  expect(warnings).toEqual([expect.stringContaining('socket.request.max.bytes=2147483647 counts as')])
+})
+
+test.each([
+  [['group.consumer.heartbeat.interval.ms=45000'], 'must be below group.consumer.session.timeout.ms=45000'],
+  [['group.share.min.session.timeout.ms=9000', 'group.share.session.timeout.ms=8000'], 'must be at most'],
+  [['replica.lag.time.max.ms=50'], 'must be at most replica.lag.time.max.ms=50'],
+  [['log.cleaner.min.compaction.lag.ms=2', 'log.cleaner.max.compaction.lag.ms=1'], 'must be at most'],
+  [['max.connections.per.ip=0'], 'keeps everybody out'],
+  [['cordoned.log.dirs=/elsewhere'], 'none of the log directories'],
+])('%j is refused, as in Kafka', (overrides, words) => {
+  expect(problems(...overrides)).toEqual([expect.stringContaining(words)])
+})
+
+test("the default of a bound for groups does not refuse the node's own value", () => {
+  expect(load('group.share.record.lock.duration.ms=2000').settings['group.share.record.lock.duration.ms']).toBe(2000)
 })
 
 test('defaults of topics are kept for them, without a warning', () => {

@@ -1,6 +1,7 @@
 // Runs docs/listeners.md. Packets are forwarded by nft, as Docker and a gateway forward them.
 import { parseArgs } from 'node:util'
-import { Page, readPage } from '../../docs/manual.ts'
+import { Page } from '../../docs/manual.ts'
+import { imageVariables } from '../../kit/image.ts'
 import { ROOT } from '../lib/verify.ts'
 import type { Host } from './host.ts'
 import type { Hosts } from './hosts.ts'
@@ -22,9 +23,9 @@ export async function docker(hosts: Hosts): Promise<void> {
   const [container] = hosts.all
   const [dockerRun, ...commands] = page.lines('Docker')
   const { values } = parseArgs({ args: dockerRun!.split(' '), options: DOCKER_RUN_OPTIONS, allowPositionals: true })
-  const [, imageVariables] = /^ENV (.*)/m.exec(readPage('examples/container/Dockerfile').replaceAll('\\\n', ''))!
+  const ofImage = Object.entries(imageVariables()).map((pair) => pair.join('='))
   await container
-    .launch(`env ${imageVariables} ${values.env} sh ${ROOT}examples/container/start.sh`)
+    .launch(`env ${ofImage.join(' ')} ${values.env} sh ${ROOT}examples/container/start.sh`)
     .waitForOutput(/listening on/)
   const [address, port, containerPort] = values.publish!.split(':')
   await client.shell('echo 1 > /proc/sys/net/ipv4/conf/eth0/route_localnet')

@@ -5,7 +5,7 @@ import { isNameOf } from '../../lib/host-name.ts'
 import type { Machine } from '../../lib/machine.ts'
 import type { Values } from '../definitions.ts'
 import type { ProcessRole } from '../listeners.ts'
-import { formatEndpoint, isLoopback, isWildcard } from '../listeners.ts'
+import { formatEndpoint, isLoopback, isWildcard, parseEndpoint } from '../listeners.ts'
 import type { Report } from '../report.ts'
 import type { ResolvedListeners } from './listeners.ts'
 
@@ -18,11 +18,14 @@ export interface StaticVoter extends Address {
   readonly id: number
 }
 
-export interface ClusterSettings {
+interface Quorum {
   /** The voters of `controller.quorum.voters`. It is empty for a dynamic quorum. */
   readonly voters: readonly StaticVoter[]
-  /** The servers of `controller.quorum.bootstrap.servers`, which are asked for the leader. */
+  /** The servers of `controller.quorum.bootstrap.servers`, which are asked for the leader of a dynamic quorum. */
   readonly bootstrap: readonly Address[]
+}
+
+export interface ClusterSettings extends Quorum {
   /**
    * The node is a broker and the only controller that its settings name. It starts as a single node does, and brokers
    * may join it.
@@ -33,36 +36,53 @@ export interface ClusterSettings {
 export function resolveRoles(values: Values, report: Report): readonly ProcessRole[] {
   const written = values['process.roles']
   const roles = (['broker', 'controller'] as const).filter((role) => written.includes(role))
-  if (roles.length < written.length) report.problem('process.roles', 'names a role twice')
   if (roles.length === 0) report.problem('process.roles', 'names no role')
   return roles
+}
+
+/** As in Kafka, the last address of a voter counts, and the quorum is static if both settings are given. */
+export function resolveQuorum(values: Values, report: Report): Quorum {
+  const written = parseVoters(values, report)
+  const voters = [...new Map(written.map((voter) => [voter.id, voter])).values()]
+  if (voters.length < written.length)
+    report.warn('controller.quorum.voters names a node twice: its last address counts')
+  const bootstrap = parseServers(values, report)
+  if (voters.length === 0 || bootstrap.length === 0) return { voters, bootstrap }
+  report.warn('controller.quorum.bootstrap.servers has no effect beside controller.quorum.voters')
+  return { voters, bootstrap: [] }
+}
+
+interface Node extends Quorum {
+  readonly nodeId: number
+  readonly roles: readonly ProcessRole[]
+  readonly listeners: ResolvedListeners
 }
 
 /** Returns null for a single node. `canServeOthers` says that the caller can run a node that other nodes connect to. */
 export function resolveCluster(
   values: Values,
-  nodeId: number,
-  roles: readonly ProcessRole[],
-  listeners: ResolvedListeners,
+  { nodeId, roles, listeners, voters, bootstrap }: Node,
   machine: Machine,
   canServeOthers: boolean,
   report: Report,
 ): ClusterSettings | null {
-  const voters = parseVoters(values, report)
-  const bootstrap = parseServers(values, report)
   const isLocal = (server: Address) => isLocalController(server, listeners, machine)
   if (roles.length === 2 && voters.every(({ id }) => id === nodeId) && bootstrap.every(isLocal)) {
     const isNamed = voters.length + bootstrap.length > 0
     if (isNamed && canServeOthers && listeners.controllers.length > 0) {
       requireHeartbeats(values, report)
-      return { voters: voters.slice(0, 1), bootstrap: voters.length > 0 ? [] : bootstrap, isSoleController: true }
+      return { voters, bootstrap, isSoleController: true }
     }
     for (const controller of listeners.controllers) {
       report.warn(`${formatEndpoint(controller)} is not opened: this is a single node, which no broker can join`)
     }
     return null
   }
-  requireControllers(values, voters, bootstrap, report)
+  requireControllers(values, report)
+  if ([...voters, ...bootstrap].some(({ port }) => port === 0)) {
+    const key = voters.length > 0 ? 'controller.quorum.voters' : 'controller.quorum.bootstrap.servers'
+    report.problem(key, 'has a port that no node can have')
+  }
   requireMatchingRole(voters, nodeId, roles.includes('controller'), report)
   if (listeners.controllerNames.length === 0) {
     report.problem(
@@ -71,7 +91,7 @@ export function resolveCluster(
     )
   }
   if (roles.includes('broker')) {
-    requireReachable([...voters, ...bootstrap], listeners, machine, report)
+    judgeLoopback([...voters, ...bootstrap], listeners, machine, report)
     requireHeartbeats(values, report)
   }
   return { voters, bootstrap, isSoleController: false }
@@ -98,9 +118,10 @@ function parseServers(values: Values, report: Report): Address[] {
   })
 }
 
+/** Kafka ignores a listener's name before the address, and Java takes an empty host for loopback. */
 function parseAddress(text: string): Address | undefined {
-  const [, bracketed, host = '', port] = /^(?:\[(.+)\]|(.+)):([0-9]+)$/.exec(text) ?? []
-  return port === undefined ? undefined : { host: bracketed ?? host, port: Number(port) }
+  const endpoint = parseEndpoint(text.includes('://') ? text : `CONTROLLER://${text}`)
+  return endpoint && { host: endpoint.host || 'localhost', port: endpoint.port }
 }
 
 /** Only a certain match counts, because the hosts of a cluster have the same ports, and no name is resolved here. */
@@ -118,25 +139,7 @@ function isSameHost(a: string, b: string): boolean {
   return canonical(a) === canonical(b)
 }
 
-function requireControllers(
-  values: Values,
-  voters: readonly StaticVoter[],
-  bootstrap: readonly Address[],
-  report: Report,
-): void {
-  const isPort = ({ port }: Address) => port >= 1 && port <= 65_535
-  if (!voters.every(isPort)) report.problem('controller.quorum.voters', 'has a port that no node can have')
-  if (!bootstrap.every(isPort))
-    report.problem('controller.quorum.bootstrap.servers', 'has a port that no node can have')
-  if (new Set(voters.map(({ id }) => id)).size < voters.length) {
-    report.problem('controller.quorum.voters', 'names a node twice')
-  }
-  if (voters.length > 0 && bootstrap.length > 0) {
-    report.problem(
-      'controller.quorum.bootstrap.servers',
-      'must not be set beside controller.quorum.voters: with the one the metadata log says who votes, with the other the settings do',
-    )
-  }
+function requireControllers(values: Values, report: Report): void {
   // A value that could not be parsed was reported already.
   if (values['controller.quorum.voters'].length + values['controller.quorum.bootstrap.servers'].length > 0) return
   report.problem(
@@ -165,10 +168,10 @@ function requireMatchingRole(
 }
 
 /**
- * Rejects a loopback address in a cluster of several hosts. The other brokers would connect to themselves, and take
- * that for this broker.
+ * With a loopback address, brokers on other hosts would connect to themselves, and take that for this broker. A sole
+ * broker works with it, and its registration fails beside another, so only our default is refused here.
  */
-function requireReachable(
+function judgeLoopback(
   controllers: readonly Address[],
   { advertised, interBrokerName }: ResolvedListeners,
   machine: Machine,
@@ -177,11 +180,12 @@ function requireReachable(
   const local = advertised.find(({ name }) => name === interBrokerName)
   const elsewhere = controllers.find(({ host }) => !isLoopback(host) && !isNameOf(host, machine.hostName))
   if (local === undefined || !isLoopback(local.host) || elsewhere === undefined) return
-  report.problem(
-    report.isGiven('advertised.listeners') ? 'advertised.listeners' : 'listeners',
+  const reason =
     `would tell the other nodes to connect to ${local.host}, which is each node itself, and ${elsewhere.host} is another ` +
-      'host: set advertised.listeners to an address that the others can reach',
-  )
+    'host: set advertised.listeners to an address that the others can reach'
+  if (report.isGiven('advertised.listeners') || report.isGiven('listeners'))
+    report.warn(`${formatEndpoint(local)} ${reason}, before you add a broker`)
+  else report.problem('listeners', reason)
 }
 
 function requireHeartbeats(values: Values, report: Report): void {

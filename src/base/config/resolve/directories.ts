@@ -3,6 +3,7 @@
 // It touches the disk only for names beyond ASCII, so that no node begins empty beside its data.
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { CORDONED, validateCordoned } from '../cordoned-directories.ts'
 import type { Values } from '../definitions.ts'
 import type { Report } from '../report.ts'
 
@@ -12,9 +13,13 @@ const LIKELY_MISTAKE = /^["'~]|\$\{|\uFFFD/
 export function resolveDirectories(values: Values, report: Report): string[] {
   const key = values['log.dirs'] === null ? 'log.dir' : 'log.dirs'
   const named = values[key] ?? []
-  if (named.length === 0 || named.includes('')) report.problem(key, 'names no directory')
+  for (const each of ['log.dirs', 'log.dir'] as const)
+    if (values[each]?.length === 0) report.problem(each, 'names no directory')
   const directories = named.map((name) => resolveDirectory(name, key, report))
   if (new Set(directories).size < directories.length) report.problem(key, 'names a directory twice')
+  const isBroker = values['process.roles'].includes('broker')
+  const problem = isBroker ? validateCordoned(values[CORDONED].join(), { 'log.dirs': directories }) : null
+  if (problem !== null) report.problem(CORDONED, problem)
   return directories
 }
 

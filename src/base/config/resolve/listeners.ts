@@ -4,7 +4,7 @@
 // Pure.
 import type { Machine } from '../../lib/machine.ts'
 import type { Values } from '../definitions.ts'
-import type { Listener, ProcessRole, SecurityProtocol } from '../listeners.ts'
+import type { Endpoint, Listener, ProcessRole, SecurityProtocol } from '../listeners.ts'
 import { clash, isSecurityProtocol, isWildcard, parseEndpoint, SECURITY_PROTOCOLS } from '../listeners.ts'
 import type { Report } from '../report.ts'
 
@@ -18,9 +18,11 @@ export interface ResolvedListeners {
   readonly controllerNames: readonly string[]
 }
 
+/** `asVoter` is the node's own address in `controller.quorum.voters`. */
 export function resolveListeners(
   values: Values,
   roles: readonly ProcessRole[],
+  asVoter: Pick<Endpoint, 'host' | 'port'> | undefined,
   machine: Machine,
   report: Report,
 ): ResolvedListeners {
@@ -34,7 +36,12 @@ export function resolveListeners(
     const other = all.slice(0, index).find((earlier) => clash(earlier, listener))
     if (other) report.problem('listeners', `gives ${other.name} and ${listener.name} the same port`)
   }
-  const advertised = resolveAdvertised(values, all, protocols, machine, report)
+  const written = parseAdvertised(values, protocols, report)
+  const advertised = [
+    ...advertisedForBrokers(written, all, controllerNames, roles, report),
+    ...advertisedForControllers(written, controllers, controllerNames[0], asVoter),
+  ].map((listener) => (listener.host === '' ? { ...listener, host: machine.hostName } : listener))
+  requireAddresses(advertised, written === null ? 'listeners' : 'advertised.listeners', report)
   return {
     all,
     controllers,
@@ -86,20 +93,24 @@ function resolveProtocols(
 ): Record<string, SecurityProtocol> {
   const protocols: Record<string, SecurityProtocol> = Object.create(null)
   const endpoints = [...values.listeners, ...(values['advertised.listeners'] ?? [])]
-  const used = new Set([...endpoints.map(nameOf), ...controllerNames])
   for (const entry of splitMap(values['listener.security.protocol.map'])) {
     const [name = '', protocol = '', ...rest] = entry.split(':').map((part) => part.trim().toUpperCase())
     if (name === '' || protocol === '' || rest.length > 0) {
       report.problem('listener.security.protocol.map', `is not a list of NAME:PROTOCOL (${entry})`)
     } else if (isSecurityProtocol(protocol)) {
       protocols[name] = protocol
-    } else if (used.has(name)) {
+    } else {
       report.problem(
         'listener.security.protocol.map',
         `asks for ${protocol} on listener ${name}, which is none of ${SECURITY_PROTOCOLS.join(', ')}`,
       )
       protocols[name] = 'PLAINTEXT'
     }
+  }
+  // Kafka compares these names as they are written, except with a map that is set.
+  for (const name of values['controller.listener.names'].filter((each) => each !== each.toUpperCase())) {
+    if (!report.isGiven('listener.security.protocol.map') || endpoints.map(nameOf).includes(name.toUpperCase()))
+      report.problem('controller.listener.names', `must have ${name} in upper case`)
   }
   for (const name of controllerNames) {
     if (!report.isGiven('listener.security.protocol.map')) protocols[name] ??= 'PLAINTEXT'
@@ -110,8 +121,10 @@ function resolveProtocols(
   return protocols
 }
 
+/** As in Java, only commas at the end are ignored. */
 function splitMap(text: string): string[] {
-  return text.split(',').filter((entry) => entry.trim() !== '')
+  const entries = text.split(',')
+  return entries.slice(0, entries.findLastIndex((entry) => entry.trim() !== '') + 1)
 }
 
 function nameOf(endpoint: string): string {
@@ -137,33 +150,76 @@ function parseListeners(
   return listeners
 }
 
-/** By default a listener is advertised as it is bound. An empty host is advertised as the machine's name. */
-function resolveAdvertised(
+/** Returns null if `advertised.listeners` is not set. */
+function parseAdvertised(
   values: Values,
-  listeners: readonly Listener[],
   protocols: Readonly<Record<string, SecurityProtocol>>,
-  machine: Machine,
+  report: Report,
+): Listener[] | null {
+  const texts = values['advertised.listeners']
+  return texts && parseListeners('advertised.listeners', texts, protocols, report)
+}
+
+/**
+ * By default a listener is advertised as it is bound. Nodes of all roles may share one `advertised.listeners`, so each
+ * ignores the names of the other role.
+ */
+function advertisedForBrokers(
+  written: readonly Listener[] | null,
+  listeners: readonly Listener[],
+  controllerNames: readonly string[],
+  roles: readonly ProcessRole[],
   report: Report,
 ): Listener[] {
-  const texts = values['advertised.listeners']
-  const key = texts === null ? 'listeners' : 'advertised.listeners'
-  const written = texts === null ? listeners : parseListeners(key, texts, protocols, report)
-  for (const { name, host } of written) {
-    if (host !== '' && isWildcard(host)) {
-      const remedy =
-        texts === null ? '; set advertised.listeners, or leave the host empty for the name of this host' : ''
-      report.problem(key, `would tell clients to connect to ${host}, which is no address to connect to${remedy}`)
-    }
-    if (!listeners.some((listener) => listener.name === name)) {
-      report.problem(key, `names ${name}, which is not in listeners`)
-    }
+  if (!roles.includes('broker')) return []
+  const advertised = (written ?? listeners).filter(({ name }) => !controllerNames.includes(name))
+  for (const { name } of advertised) {
+    if (!listeners.some((listener) => listener.name === name))
+      report.problem('advertised.listeners', `names ${name}, which is not in listeners`)
   }
-  return written.map((listener) => (listener.host === '' ? { ...listener, host: machine.hostName } : listener))
+  return advertised
+}
+
+/**
+ * A controller listener on all interfaces needs no advertised address. The first one has the node's address among the
+ * voters, and any other the name of the host.
+ */
+function advertisedForControllers(
+  written: readonly Listener[] | null,
+  controllers: readonly Listener[],
+  firstName: string | undefined,
+  asVoter: Pick<Endpoint, 'host' | 'port'> | undefined,
+): Listener[] {
+  return controllers.flatMap((listener) => {
+    const own = written?.find(({ name }) => name === listener.name)
+    if (own !== undefined) return own
+    const isEverywhere = isWildcard(listener.host)
+    if (isEverywhere && listener.name === firstName && asVoter !== undefined)
+      return { ...listener, host: asVoter.host, port: asVoter.port }
+    if (written !== null) return []
+    return isEverywhere ? { ...listener, host: '' } : listener
+  })
+}
+
+/** Kafka refuses only the wildcard of IPv4. That of IPv6 leads a client to its own machine. */
+function requireAddresses(
+  advertised: readonly Listener[],
+  key: 'listeners' | 'advertised.listeners',
+  report: Report,
+): void {
+  for (const { name, host } of advertised.filter((listener) => isWildcard(listener.host))) {
+    const reason =
+      `would tell the clients of ${name} to connect to ${host}, which is no address of this node: give it one in ` +
+      'advertised.listeners, or leave the host empty for the name of this host'
+    if (host === '0.0.0.0') report.problem(key, reason)
+    else report.warn(`${key} ${reason}`)
+  }
 }
 
 /** No other broker connects to a single node, so it takes its first listener unless the settings choose one. */
 export function resolveInterBrokerName(
-  { advertised, controllerNames, interBrokerName: name }: ResolvedListeners,
+  { all, advertised, controllerNames, protocols, interBrokerName: name }: ResolvedListeners,
+  roles: readonly ProcessRole[],
   isSingleNode: boolean,
   report: Report,
 ): string {
@@ -171,8 +227,13 @@ export function resolveInterBrokerName(
   const byProtocol = 'security.inter.broker.protocol'
   if (report.isGiven(byName) && report.isGiven(byProtocol))
     report.problem(byProtocol, `must not be set beside ${byName}`)
+  if (!roles.includes('broker')) {
+    if (report.isGiven(byName) && (controllerNames.includes(name) || protocols[name] === undefined))
+      report.problem(byName, 'is no listener of brokers in listener.security.protocol.map')
+    return name
+  }
   const usable = advertised.map((listener) => listener.name).filter((each) => !controllerNames.includes(each))
-  if (usable.includes(name) || advertised.length === 0) return name
+  if (usable.includes(name) || all.length === 0) return name
   if (isSingleNode && usable.length > 0 && !report.isGiven(byName) && !report.isGiven(byProtocol)) return usable[0]!
   report.problem(
     report.isGiven(byProtocol) ? byProtocol : byName,

@@ -53,8 +53,8 @@ function listenerKeyOf(written: string): string | undefined {
 /** An empty security setting means what it does in a file. If it has no meaning there, it gets a warning. */
 export function countsWhenEmpty({ key, source }: Given, warnings: string[]): boolean {
   const plainKey = withoutListener(key)
-  const facts = factsOf(key)!
   if (!isSecurityKey(plainKey)) return false
+  const facts = factsOf(key)!
   // With a listener's prefix it overrides the setting of all listeners.
   if (!facts.default) return key !== plainKey
   if (plainKey === 'ssl.endpoint.identification.algorithm') return true
