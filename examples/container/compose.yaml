@@ -1,6 +1,7 @@
 # Three nodes with replication factor 3: docker compose -f examples/container/compose.yaml up
 #
 # Clients on this machine connect to localhost:19092, 29092 and 39092; those in other containers to node-1:9092.
+# At their first start, which needs all three, the nodes agree on a random cluster id. Their volumes keep it.
 x-node: &node
   image: millrace
   restart: unless-stopped
@@ -10,15 +11,12 @@ x-node: &node
     nofile: 1048576
 
 x-environment: &environment
-  CLUSTER_ID: 5L6g3nShT-eMCtK--X86sw
   KAFKA_PROCESS_ROLES: broker,controller
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@node-1:9093,2@node-2:9093,3@node-3:9093
   KAFKA_LISTENERS: INSIDE://:9092,CONTROLLER://:9093,OUTSIDE://:9094
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT,OUTSIDE:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
-  KAFKA_DEFAULT_REPLICATION_FACTOR: 3
-  KAFKA_MIN_INSYNC_REPLICAS: 2
 
 services:
   node-1:

@@ -17,6 +17,7 @@ import {
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { parse } from 'yaml'
+import { imageVariables } from '../kit/image.ts'
 import { NodeProcess } from '../kit/node-process.ts'
 import { type Environment, run, runToEnd } from '../kit/run.ts'
 import { retry } from '../kit/until.ts'
@@ -41,7 +42,7 @@ const network = currentNetwork() ?? process.exit(await buildAndEnterNetwork())
 await verify('container-files', {}, async (_, { directory, check }) => {
   const compose = readFileSync(join(EXAMPLE, 'compose.yaml'), 'utf8')
   const { services, 'x-node': shared }: Composition = parse(compose, { merge: true })
-  const image = parseDockerfile(readFileSync(join(EXAMPLE, 'Dockerfile'), 'utf8'))
+  const healthCheck = healthCheckOf(readFileSync(join(EXAMPLE, 'Dockerfile'), 'utf8'))
   const names = Object.keys(services)
   const hosts = ['127.0.0.1 localhost', ...names.map((name, i) => `${network.hostOf(i + 1)} ${name}`)]
   writeFileSync(join(directory, 'hosts'), hosts.join('\n'))
@@ -55,7 +56,7 @@ await verify('container-files', {}, async (_, { directory, check }) => {
   /** Returns the command line that runs a command in the named container. */
   const inside = (name: string, command: string[]) => {
     const { hostname, environment } = services[name]!
-    const variables = { ...image.variables, ...environment, KAFKA_LOG_DIRS: join(directory, name) }
+    const variables = { ...imageVariables(), ...environment, MILLRACE_IMAGE_LOG_DIRS: join(directory, name) }
     const script = [
       `hostname ${hostname}`,
       `mount --bind ${directory}/hosts /etc/hosts`,
@@ -76,7 +77,7 @@ await verify('container-files', {}, async (_, { directory, check }) => {
       stderrPath: `${directory}/${name}.stderr`,
     })
   }
-  const untilHealthy = (name: string) => retry(() => runToEnd(inside(name, image.healthCheck)), TIMEOUT_MS)
+  const untilHealthy = (name: string) => retry(() => runToEnd(inside(name, healthCheck)), TIMEOUT_MS)
   const millrace = (...words: string[]) => inside(names[0]!, ['millrace', ...words, '--bootstrap', `${names[0]}:9092`])
 
   const [, second] = names.map(start)
@@ -92,6 +93,13 @@ await verify('container-files', {}, async (_, { directory, check }) => {
   await untilHealthy(names[1]!)
   await retry(() => runToEnd(millrace('status')), TIMEOUT_MS)
   check(true, 'it comes back, and the cluster is healthy')
+  const idOf = (name: string) =>
+    /^cluster\.id=(.+)$/m.exec(readFileSync(join(directory, name, 'meta.properties'), 'utf8'))![1]!
+  const ids = new Set(names.map(idOf))
+  check(
+    ids.size === 1 && !compose.includes(idOf(names[0]!)),
+    `the nodes have agreed on a cluster id of their own: ${[...ids]}`,
+  )
 })
 
 /** The nodes' network does not reach a registry, so the image is built before. Resolves to the exit code. */
@@ -118,11 +126,6 @@ function copy(words: readonly string[], workingDirectory: string): void {
   }
 }
 
-function parseDockerfile(text: string): { variables: Environment; healthCheck: string[] } {
-  const joined = text.replaceAll('\\\n', ' ')
-  const assignments = [...joined.matchAll(/^ENV (.*)$/gm)].flatMap(([, words]) => words!.trim().split(/\s+/))
-  return {
-    variables: Object.fromEntries(assignments.map((word) => word.split(/=(.*)/s))),
-    healthCheck: JSON.parse(/^HEALTHCHECK .*?CMD (\[.*\])$/m.exec(joined)![1]!),
-  }
+function healthCheckOf(dockerfile: string): string[] {
+  return JSON.parse(/^HEALTHCHECK .*?CMD (\[.*\])$/m.exec(dockerfile.replaceAll('\\\n', ' '))![1]!)
 }
