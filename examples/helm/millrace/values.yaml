@@ -12,7 +12,7 @@ image:
 replicas: 3
 controllers: 3
 
-# The default is derived from the namespace and the name of the release. It cannot change.
+# By default the pods agree on a random id at their first start, and their volumes keep it. It cannot change.
 clusterId: ''
 clusterDomain: cluster.local
 
@@ -34,7 +34,7 @@ serviceAccount:
 
 networkPolicy:
   # Only the pods themselves reach their controller and internal ports.
-  enabled: false
+  enabled: true
   # The peers that may reach the clients' port, and the HTTP port. With none, all may.
   clients: []
   http: []
@@ -54,7 +54,7 @@ racks:
   fromZones: false
 
 tls:
-  # A secret with tls.key, tls.crt and ca.crt. With it, all ports use TLS.
+  # A secret with tls.key, tls.crt and ca.crt. With it, all ports use TLS. It needs metrics.tokenSecret.
   secret: ''
   # An entry of that secret with both the key and the certificate, such as tls-combined.pem. Renewing it needs no restart.
   combinedKey: ''
@@ -66,9 +66,12 @@ tls:
     # The entry that has the authority.
     key: ca.crt
 
+# Allows a cluster without users.secret, in which whoever reaches a pod may do everything.
+allowAnonymous: false
+
 users:
   # A secret with a password for each of `names`. With it, clients must log in and ACLs apply.
-  # It needs tls.secret and metrics.tokenSecret.
+  # It needs tls.secret.
   secret: ''
   names: []
   superUsers: []
@@ -86,18 +89,18 @@ external:
   annotations: {}
   # With LoadBalancer, the address ranges that may connect.
   sourceRanges: []
-  # Allows access from outside without users.secret, so that whoever connects may do everything.
+  # Also allows access from outside without users.secret, so that whoever connects may do everything.
   allowAnonymous: false
 
 metrics:
-  # A secret whose entry `token` protects /metrics.
+  # A secret whose entry `token` protects /metrics. The ServiceMonitor sends it.
   tokenSecret: ''
   serviceMonitor:
     enabled: false
     interval: 30s
     labels: {}
 
-# An update waits this long after a pod is ready. Until then, DNS caches may have its old address.
+# A pod of several is not ready until it has run this long, so updates wait. DNS caches may still have its old address.
 minReadySeconds: 30
 # Before a pod stops, it waits up to this long for `millrace cluster can-stop` to agree. With 0 it does not ask.
 stopWaitSeconds: 300

@@ -1,9 +1,10 @@
 // The checks of the chart that start no pod.
 import type { Report } from '../lib/verify.ts'
-import { CHART, helm, validated } from './helm.ts'
+import { CHART, helm, type Manifest, validated } from './helm.ts'
 
-const IMAGE = { image: { repository: 'registry.example.com/millrace' } }
+const REQUIRED = { image: { repository: 'registry.example.com/millrace' }, allowAnonymous: true }
 const SECURED = {
+  allowAnonymous: false,
   metrics: { tokenSecret: 'metrics' },
   tls: { secret: 'tls' },
   users: { secret: 'users', names: ['admin', 'alice'], superUsers: ['admin'] },
@@ -11,7 +12,7 @@ const SECURED = {
 
 const EVERYTHING = {
   ...SECURED,
-  image: { ...IMAGE.image, tag: '1', pullSecrets: ['registry'] },
+  image: { ...REQUIRED.image, tag: '1', pullSecrets: ['registry'] },
   replicas: 7,
   controllers: 5,
   clusterId: '5L6g3nShT-eMCtK--X86sw',
@@ -28,7 +29,7 @@ const EVERYTHING = {
   metrics: { tokenSecret: 'metrics', serviceMonitor: { enabled: true, labels: { release: 'prometheus' } } },
   tls: { secret: 'tls', ca: { configMap: 'trust', key: 'bundle.pem' } },
   serviceAccount: { create: true, annotations: { role: 'tier' } },
-  networkPolicy: { enabled: true, clients: [{ namespaceSelector: { matchLabels: { team: 'shop' } } }] },
+  networkPolicy: { clients: [{ namespaceSelector: { matchLabels: { team: 'shop' } } }] },
   envFrom: [{ secretRef: { name: 'bucket' } }],
   extraVolumes: [{ name: 'tier', persistentVolumeClaim: { claimName: 'tier' } }],
   extraVolumeMounts: [{ name: 'tier', mountPath: '/tier' }],
@@ -44,7 +45,11 @@ const EVERYTHING = {
 const VALID = {
   'the defaults': {},
   'one pod': { replicas: 1, controllers: 1 },
-  'TLS alone, with node ports': { tls: SECURED.tls, external: { type: 'NodePort', allowAnonymous: true } },
+  'TLS alone, with node ports': {
+    tls: SECURED.tls,
+    metrics: SECURED.metrics,
+    external: { type: 'NodePort', allowAnonymous: true },
+  },
   'a public certificate': { tls: { secret: 'tls', ca: { system: true } }, metrics: EVERYTHING.metrics },
   'an authority in another secret': { tls: { secret: 'tls', ca: { secret: 'ca' } }, metrics: EVERYTHING.metrics },
   everything: EVERYTHING,
@@ -64,7 +69,7 @@ const INVALID: readonly (readonly [values: object, message: string])[] = [
   [{ settings: { num: { partitions: 3 } } }, '/settings/num'],
   [{ tls: { ca: { secret: 'ca' } } }, 'tls.ca needs tls.secret'],
   [{ ...SECURED, tls: { secret: 'tls', ca: { system: true } } }, 'could make a super user'],
-  [{ networkPolicy: { clients: [{ podSelector: {} }] } }, 'need networkPolicy.enabled'],
+  [{ networkPolicy: { enabled: false, clients: [{ podSelector: {} }] } }, 'need networkPolicy.enabled'],
   [{ podLabels: { 'app.kubernetes.io/name': 'x' } }, 'sets the label'],
   [{ extraVolumes: [{ name: 'data' }] }, 'volume named data'],
   [{ users: SECURED.users }, 'need tls.secret'],
@@ -72,6 +77,10 @@ const INVALID: readonly (readonly [values: object, message: string])[] = [
   [{ ...SECURED, users: { ...SECURED.users, superUsers: ['root'] } }, 'users.superUsers has root'],
   [{ ...SECURED, users: { secret: 'users', names: ['a" b'] } }, '/users/names/0'],
   [{ ...SECURED, metrics: {} }, 'needs metrics.tokenSecret'],
+  [{ tls: SECURED.tls }, 'needs metrics.tokenSecret'],
+  [{ settings: { 'authorizer.class.name': 'any' } }, 'needs metrics.tokenSecret'],
+  [{ allowAnonymous: false }, 'accept that with allowAnonymous'],
+  [{ ...SECURED, users: {} }, 'accept that with allowAnonymous'],
   [{ external: { type: 'NodePort' } }, 'could do everything'],
   [{ ...SECURED, external: { type: 'LoadBalancer', host: 'example.com' } }, 'needs {id}'],
   [
@@ -80,7 +89,7 @@ const INVALID: readonly (readonly [values: object, message: string])[] = [
   ],
 ]
 
-const flagsOf = (values: object) => ['--set-json', JSON.stringify({ ...IMAGE, ...values })]
+const flagsOf = (values: object) => ['--set-json', JSON.stringify({ ...REQUIRED, ...values })]
 const render = (values: object, release = 'logs') => helm('template', release, CHART, ...flagsOf(values))
 const failureOf = (attempt: Promise<unknown>) =>
   attempt.then(
@@ -94,6 +103,16 @@ export async function chart({ check }: Report): Promise<void> {
     const { length } = await validated(await render(values))
     check(length >= 5, `${name}: helm lint passes, and ${length} manifests pass their schemas`)
   }
+  const plain = await render({})
+  const [{ spec: policy }] = (await validated(plain)).filter(({ kind }) => kind === 'NetworkPolicy')
+  const open = policy.ingress.flatMap(({ from, ports }: Manifest) =>
+    from ? [] : ports.map(({ port }: Manifest) => port),
+  )
+  check(`${open}` === 'clients,http', `by default, other pods reach only these ports: ${open}`)
+  check(
+    plain === (await render({})) && !plain.includes('name: CLUSTER_ID'),
+    'each rendering is the same, and has no cluster id',
+  )
   const everything = await render(EVERYTHING)
   const lines = ['log.retention.ms=604800000', 'auto.create.topics.enable=false', 'min.insync.replicas=3']
   check(
@@ -102,6 +121,7 @@ export async function chart({ check }: Report): Promise<void> {
   )
   const parts = [
     'kind: NetworkPolicy',
+    EVERYTHING.clusterId,
     'serviceAccountName: "logs-millrace"',
     'location=/etc/millrace/ca/bundle.pem',
     'claimName: tier',
@@ -109,7 +129,7 @@ export async function chart({ check }: Report): Promise<void> {
   ]
   check(
     parts.every((part) => everything.includes(part)),
-    'the policy, account, authority, volumes and labels are rendered',
+    'the policy, cluster id, account, authority, volumes and labels are rendered',
   )
   for (const field of ['readinessProbe', 'jobLabel']) {
     const message = await failureOf(validated(everything.replace(`${field}:`, `${field}s:`)))

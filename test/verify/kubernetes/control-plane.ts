@@ -156,9 +156,9 @@ export class Kubernetes {
 
   untilAvailable(ordinals: readonly number[] = [...this.pods.keys()]): Promise<void> {
     const isAvailable = (ordinal: number) => {
-      const { readySinceMs, process, options } = this.pods.get(ordinal)!
+      const { isReady, process, options } = this.pods.get(ordinal)!
       if (!process.isRunning) throw new Error(`${options.name} has exited: ${process.log.slice(-2000)}`)
-      return readySinceMs !== null && performance.now() - readySinceMs >= this.#set.spec.minReadySeconds * 1000
+      return isReady
     }
     return until(() => ordinals.every(isAvailable), TIMEOUT_MS, `the pods ${ordinals.join(', ')} to be available`)
   }

@@ -1,6 +1,6 @@
 // Plays docs/kubernetes.md. Its values are used word for word, and its Helm commands run as `helm template`.
 import { randomUUID, X509Certificate } from 'node:crypto'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createAuthority, issueCertificate } from '../../../src/base/tls/issue.ts'
 import { Page } from '../../docs/manual.ts'
@@ -19,8 +19,9 @@ const [UPGRADE] = page.lines('Update') as [string]
 const [SPREAD] = page.lines('Scale', 1) as [string]
 const MONITORED = page.lines('Monitoring')
 const BOOTSTRAP = 'millrace.kafka.svc.cluster.local:9092'
-/** Nothing caches names here. */
-const QUICK = ['minReadySeconds: 1']
+/** Nothing caches names here. The wait is still longer than a restart, so that an update shows it. */
+const READY_SECONDS = 8
+const QUICK = [`minReadySeconds: ${READY_SECONDS}`]
 
 type Values = readonly string[]
 
@@ -53,6 +54,7 @@ export async function plain(kubernetes: Kubernetes, report: Report): Promise<voi
   kubernetes.setSecret('millrace-metrics', { token: randomUUID() })
   await release(kubernetes, INSTALL, ...values)
   await checkFirstStart(kubernetes, report)
+  const firstIds = clusterIdsOf(kubernetes)
   const clients = new Clients(kubernetes, { inside: BOOTSTRAP, outside: `${kubernetes.machineOf(0)}:30092` })
   await clients.startProducers()
   const { brokers } = await withClient({ host: kubernetes.machineOf(0), port: 30_092 }, (client) =>
@@ -71,7 +73,7 @@ export async function plain(kubernetes: Kubernetes, report: Report): Promise<voi
 
   await kubernetes.lose(1)
   await clients.progress()
-  const isReady = [...kubernetes.pods.values()].every(({ readySinceMs }) => readySinceMs !== null)
+  const isReady = [...kubernetes.pods.values()].every((pod) => pod.isReady)
   check(isReady, 'a machine fails: the other two pods stay ready, and accept records')
   kubernetes.create(1)
   await checkWhole(kubernetes, clients, report, 'its pod returns with a new address')
@@ -88,6 +90,7 @@ export async function plain(kubernetes: Kubernetes, report: Report): Promise<voi
 
   await checkScaling(kubernetes, clients, report, values)
   await checkRecords(clients, 'outside', report)
+  check(`${clusterIdsOf(kubernetes)}` === `${firstIds}`, `all five volumes have the id of the first start: ${firstIds}`)
 
   await kubernetes.lose(4)
   kubernetes.zones = []
@@ -152,6 +155,12 @@ export async function secured(kubernetes: Kubernetes, report: Report): Promise<v
   await checkRecords(clients, 'outside', report)
 }
 
+function clusterIdsOf(kubernetes: Kubernetes): string[] {
+  const idOf = (ordinal: number) =>
+    /^cluster\.id=(.+)$/m.exec(readFileSync(join(kubernetes.claimOf(ordinal), 'data/meta.properties'), 'utf8'))![1]!
+  return [...new Set(kubernetes.pods.keys().map(idOf))]
+}
+
 async function checkFirstStart(kubernetes: Kubernetes, report: Report): Promise<void> {
   await kubernetes.untilAvailable()
   checkFaults(await faultsOf(kubernetes), 'first start: three pods are ready, as the voters of one quorum', report)
@@ -184,7 +193,11 @@ function checkFaults(faults: readonly string[], claim: string, { check }: Report
 /** Only the readiness probe decides when the next pod stops. */
 async function checkUpdate(kubernetes: Kubernetes, clients: Clients, report: Report): Promise<void> {
   const faults: string[] = []
-  const order = await kubernetes.rollOut(async () => void faults.push(...(await faultsOf(kubernetes))))
+  const order = await kubernetes.rollOut(async () => {
+    const youngestMs = performance.now() - Math.max(...kubernetes.pods.values().map(({ startedMs }) => startedMs))
+    if (youngestMs < READY_SECONDS * 1000) faults.push(`a pod stops ${youngestMs} ms after another has started`)
+    faults.push(...(await faultsOf(kubernetes)))
+  })
   if (`${order}` !== '2,1,0') faults.push(`replaced: ${order}`)
   checkFaults(faults, 'rolling update under load: before each stop, all ISRs and the quorum are full', report)
   await clients.progress()

@@ -1,13 +1,12 @@
 // Runs one rendered pod as a kubelet does: its variables, mounts, user, command, probes and hook. It never restarts the
 // container.
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { send } from '../../kit/http.ts'
+import { imageVariables } from '../../kit/image.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
 import { run } from '../../kit/run.ts'
-import { ROOT } from '../lib/verify.ts'
 import type { Manifest } from './helm.ts'
 import { Sandbox } from './sandbox.ts'
 
@@ -30,13 +29,13 @@ export interface PodOptions {
 export class Pod {
   readonly options: PodOptions
   readonly process: NodeProcess
-  /** The time at which the pod became ready, or null while it is not. */
-  readySinceMs: number | null = null
+  isReady = false
+  readonly startedMs = performance.now()
   /** The outcome of the hook that ran before the pod was stopped. */
   preStop: Awaited<ReturnType<typeof run>> | null = null
   readonly #container: Manifest
   readonly #sandbox: Sandbox
-  readonly #environment = imageEnvironment()
+  readonly #environment = new Map(Object.entries({ PATH: '/usr/local/bin:/usr/bin:/bin', ...imageVariables() }))
   #isTerminating = false
 
   constructor(options: PodOptions) {
@@ -84,7 +83,7 @@ export class Pod {
 
   #terminate(): void {
     this.#isTerminating = true
-    this.readySinceMs = null
+    this.isReady = false
   }
 
   #ip(...words: string[]): void {
@@ -124,12 +123,14 @@ export class Pod {
       for await (const passes of this.#verdicts(livenessProbe)) if (!passes) kill()
     }
     void watchLiveness()
-    for await (const passes of this.#verdicts(readinessProbe))
-      this.readySinceMs = passes ? (this.readySinceMs ?? performance.now()) : null
+    for await (const passes of this.#verdicts(readinessProbe)) this.isReady = passes
   }
 
   /** Yields each success, and each failure from the threshold on. */
-  async *#verdicts({ httpGet, periodSeconds, timeoutSeconds, failureThreshold }: Manifest): AsyncGenerator<boolean> {
+  async *#verdicts(probe: Manifest): AsyncGenerator<boolean> {
+    const { httpGet, initialDelaySeconds = 0, periodSeconds, timeoutSeconds, failureThreshold } = probe
+    // A kubelet counts the delay from the start of the container.
+    await sleep(Math.max(0, this.startedMs + initialDelaySeconds * 1000 - performance.now()))
     // A kubelet verifies no certificate.
     const tls = httpGet.scheme === 'HTTPS' && { ca: '', rejectUnauthorized: false }
     for (let failures = 0; ; await sleep(periodSeconds * 1000)) {
@@ -140,13 +141,4 @@ export class Pod {
       if (failures === 0 || failures >= failureThreshold) yield failures === 0
     }
   }
-}
-
-function imageEnvironment(): Map<string, string> {
-  const dockerfile = readFileSync(join(ROOT, 'examples/container/Dockerfile'), 'utf8').replaceAll('\\\n', '')
-  const variables = /^ENV (.*)$/m.exec(dockerfile)![1]!.matchAll(/(\w+)=(\S+)/g)
-  return new Map([
-    ['PATH', '/usr/local/bin:/usr/bin:/bin'],
-    ...Array.from(variables, ([, name, value]) => [name!, value!] as const),
-  ])
 }

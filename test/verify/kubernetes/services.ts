@@ -45,7 +45,7 @@ export class Services {
   }
 
   endpointsOf({ spec }: Manifest): Pod[] {
-    const isPublished = (pod: Pod) => spec.publishNotReadyAddresses || pod.readySinceMs !== null
+    const isPublished = (pod: Pod) => spec.publishNotReadyAddresses || pod.isReady
     return this.#pods().filter((pod) => selects(spec.selector, pod.options.labels) && isPublished(pod))
   }
 

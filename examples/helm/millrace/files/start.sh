@@ -1,4 +1,5 @@
 # Adds the settings that differ between pods, formats an empty volume, and runs the broker as process 1.
+# Without CLUSTER_ID, an empty pod takes the id of the controllers, and pod 0 of a new cluster makes a random one.
 set -eu
 export KAFKA_PROCESS_ROLES=broker
 if [ "$KAFKA_NODE_ID" -lt "$CONTROLLERS" ]; then
@@ -17,5 +18,5 @@ if [ -z "${KAFKA_BROKER_RACK-unused}" ]; then
 fi
 quorum=--no-initial-controllers
 if [ "$KAFKA_NODE_ID" = 0 ]; then quorum=--standalone-if-new; fi
-millrace format --cluster-id="$CLUSTER_ID" --config /etc/millrace/config/server.properties --ignore-formatted "$quorum"
+millrace format ${CLUSTER_ID:+"--cluster-id=$CLUSTER_ID"} --config /etc/millrace/config/server.properties --ignore-formatted "$quorum"
 exec millrace start /etc/millrace/config/server.properties

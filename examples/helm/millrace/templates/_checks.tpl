@@ -41,8 +41,11 @@
 {{- if ne (empty .users.secret) (empty .users.names) }}
   {{- fail "users.secret and users.names need each other" }}
 {{- end }}
-{{- if and .users.secret (not .metrics.tokenSecret) }}
-  {{- fail "users.secret needs metrics.tokenSecret: the metrics name topics and groups" }}
+{{- if and (or .tls.secret (get .settings "authorizer.class.name")) (not .metrics.tokenSecret) }}
+  {{- fail "a cluster with TLS or an authorizer needs metrics.tokenSecret: its nodes serve /metrics only with that token" }}
+{{- end }}
+{{- if not (or .users.secret .allowAnonymous) }}
+  {{- fail "any pod could read and delete all records: set tls.secret and users.secret, or accept that with allowAnonymous: true" }}
 {{- end }}
 {{- range .users.superUsers }}
   {{- if not (has . $.Values.users.names) }}{{ fail (printf "users.superUsers has %s, and users.names does not" .) }}{{ end }}

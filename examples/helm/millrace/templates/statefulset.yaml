@@ -14,7 +14,6 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  minReadySeconds: {{ .Values.minReadySeconds }}
   selector:
     matchLabels: {{- include "millrace.selector" . | nindent 6 }}
   template:
@@ -93,8 +92,10 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_HOST
               value: $(POD_NAME).{{ include "millrace.domain" . }}
+            {{- with .Values.clusterId }}
             - name: CLUSTER_ID
-              value: {{ include "millrace.clusterId" . | quote }}
+              value: {{ . | quote }}
+            {{- end }}
             - name: CONTROLLERS
               value: {{ .Values.controllers | quote }}
             - name: KAFKA_NODE_ID
@@ -103,9 +104,6 @@ spec:
               value: CLIENTS://:9092,INTERNAL://:9094{{ if $external.type }},EXTERNAL://:9095{{ end }}
             - name: KAFKA_ADVERTISED_LISTENERS
               value: CLIENTS://$(POD_HOST):9092,INTERNAL://$(POD_HOST):9094
-            # An empty value overrides the image's, so that server.properties is the only source.
-            - name: KAFKA_LOG_DIRS
-              value: ''
             - name: KAFKA_MILLRACE_HTTP_LISTENER
               value: 0.0.0.0:9644
             {{- if .Values.racks.fromZones }}
@@ -166,6 +164,10 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /readyz, port: http, scheme: {{ $scheme }} }
+            {{- if gt (int .Values.controllers) 1 }}
+            # With parallel pods, not every Kubernetes obeys the StatefulSet's own minReadySeconds. All wait for readiness.
+            initialDelaySeconds: {{ .Values.minReadySeconds }}
+            {{- end }}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
