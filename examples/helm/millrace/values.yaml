@@ -35,7 +35,7 @@ serviceAccount:
 networkPolicy:
   # Only the pods themselves reach their controller and internal ports.
   enabled: true
-  # The peers that may reach the clients' port, and the HTTP port. With none, all may.
+  # The peers that may reach the clients' port with the schema registry, and the HTTP port. With none, all may.
   clients: []
   http: []
 

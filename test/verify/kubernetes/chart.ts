@@ -16,7 +16,12 @@ const EVERYTHING = {
   replicas: 7,
   controllers: 5,
   clusterId: '5L6g3nShT-eMCtK--X86sw',
-  settings: { 'log.retention.ms': 604_800_000, 'auto.create.topics.enable': false, 'min.insync.replicas': 3 },
+  settings: {
+    'log.retention.ms': 604_800_000,
+    'auto.create.topics.enable': false,
+    'min.insync.replicas': 3,
+    'millrace.schema.registry.listener': ':8081',
+  },
   env: [{ name: 'KAFKA_MILLRACE_HTTP_TOKEN', valueFrom: { secretKeyRef: { name: 'console', key: 'token' } } }],
   storage: { size: '1Ti', className: 'fast' },
   racks: { fromZones: true },
@@ -121,6 +126,7 @@ export async function chart({ check }: Report): Promise<void> {
   )
   const parts = [
     'kind: NetworkPolicy',
+    'ports: [{ port: 8081 }]',
     EVERYTHING.clusterId,
     'serviceAccountName: "logs-millrace"',
     'location=/etc/millrace/ca/bundle.pem',

@@ -19,6 +19,12 @@ spec:
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- end }}
+    {{- with get .Values.settings "millrace.schema.registry.listener" }}
+    - ports: [{ port: {{ splitList ":" . | last }} }]
+      {{- with $.Values.networkPolicy.clients }}
+      from: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
     {{- if .Values.external.type }}
     - ports: [{ port: external }]
     {{- end }}
