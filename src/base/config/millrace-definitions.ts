@@ -39,7 +39,7 @@ export const MILLRACE_DEFINITIONS = {
     default: '67108864',
     min: 1_048_576,
     documentation:
-      'The initial size of the journal of a shard. If not set, it is at least eight times `message.max.bytes`.',
+      'The initial size of the journal of a shard. If not set, it is at least eight times `message.max.bytes`, unless that would exceed 2 GB.',
   },
   'millrace.journal.bytes.max': {
     type: 'LONG',

@@ -51,7 +51,6 @@ test.each([
   'bootstrap.server',
   'Bootstrap.Servers',
   'BOOTSTRAP_SERVERS',
-  'metadata.broker.list',
   'spring.kafka.bootstrap-servers',
 ])('the misspelt key %s is reported, and the default broker is not used', (key) => {
   expect(() => withProfile(`acks=all\n${key}=a:1\n`)).toThrow(

@@ -77,7 +77,7 @@ test.each([
 
 test('other stored settings are rejected only if Kafka would protect something with them', () => {
   expect(errorOf([stored('1', 'cordoned.log.dirs', '*')])).toBeNull()
-  expect(errorOf([], 'cordoned.log.dirs=/data/old')).toMatch('none of the log directories')
+  expect(errorOf([stored('1', 'cordoned.log.dirs', '/data/old')])).toMatch('none of the log directories')
   expect(errorOf([stored('', 'log.retention.ms', ['$', '{env:KEEP}'].join(''))])).toMatch('names a variable')
   expect(errorOf([stored('', 'max.connections.per.ip', '0')])).toBeNull()
   expect(errorOf([stored('', 'listener.name.outer.max.connections', '0')])).toMatch('keeps clients out of one listener')
