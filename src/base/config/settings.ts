@@ -183,8 +183,9 @@ function validateZooKeeper(given: ReadonlyMap<string, Given>): string[] {
   const hasQuorum = has('controller.quorum.voters') || has('controller.quorum.bootstrap.servers')
   if (!has(ZOOKEEPER) || (has('process.roles') && has('controller.listener.names') && hasQuorum)) return []
   return [
-    `${ZOOKEEPER} (${given.get(ZOOKEEPER)!.source}) asks for ZooKeeper, which neither millrace nor Kafka 4 uses. For a ` +
-      'single node, remove it. For a cluster, set process.roles, controller.listener.names and controller.quorum.voters',
+    `${ZOOKEEPER} (${given.get(ZOOKEEPER)!.source}) asks for ZooKeeper, which neither millrace nor Kafka 4 uses. ` +
+      'For a single node, remove it. For a cluster, set process.roles, controller.listener.names and ' +
+      'controller.quorum.voters',
   ]
 }
 

@@ -35,7 +35,8 @@ KafkaConfig load(Path folder) throws Exception {
   if (Files.exists(variables)) {
     var environment = json.readValue(variables.toFile(), new TypeReference<Map<String, String>>() {});
     var inScala = scala.collection.immutable.Map.from(CollectionConverters.asScala(environment));
-    KafkaDockerWrapper$.MODULE$.prepareServerConfigs(folder.resolve("default"), folder.resolve("mounted"), folder, inScala);
+    Path none = folder.resolve("none");
+    KafkaDockerWrapper$.MODULE$.prepareServerConfigs(none, none, folder, inScala);
   }
   var config = KafkaConfig.fromProps(Utils.loadProps(folder.resolve("server.properties").toString()), false);
   LogConfig.validateBrokerLogConfigValues(config.extractLogConfigMap(), false);
@@ -45,13 +46,14 @@ KafkaConfig load(Path folder) throws Exception {
 Map<String, Object> meaningOf(KafkaConfig config) {
   var roles = config.getList("process.roles").stream().sorted().toList();
   boolean isBroker = roles.contains("broker");
+  boolean isController = roles.contains("controller");
   var voters = QuorumConfig.parseVoterIds(config.quorumConfig().voters()).stream().sorted().toList();
   return Map.of(
       "node.id", config.nodeId(),
       "process.roles", roles,
       "listeners", textsOf(config.listeners()),
       "for brokers", isBroker ? textsOf(config.effectiveAdvertisedBrokerListeners()) : List.of(),
-      "for controllers", roles.contains("controller") ? textsOf(config.effectiveAdvertisedControllerListeners()) : List.of(),
+      "for controllers", isController ? textsOf(config.effectiveAdvertisedControllerListeners()) : List.of(),
       "inter.broker.listener.name", isBroker ? config.interBrokerListenerName().value() : "",
       "voters", voters,
       "log.dirs", config.logDirs(),
@@ -61,7 +63,8 @@ Map<String, Object> meaningOf(KafkaConfig config) {
 
 List<String> textsOf(Seq<Endpoint> endpoints) {
   return CollectionConverters.asJava(endpoints).stream()
-      .map(each -> "%s %s %s %d".formatted(each.listener(), each.securityProtocol(), each.host() == null ? "" : each.host(), each.port()))
+      .map(each -> "%s %s %s %d".formatted(
+          each.listener(), each.securityProtocol(), each.host() == null ? "" : each.host(), each.port()))
       .sorted()
       .toList();
 }
