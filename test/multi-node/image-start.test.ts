@@ -82,9 +82,10 @@ test('nodes without a cluster id agree on a random one, which outlasts the volum
 
 test('STORAGE_FORMAT_ARGS starts a dynamic quorum', SLOW, async () => {
   const directoryIdOf = (id: number) => `${id}L6g3nShT-eMCtK--X86sA`
+  const voterOf = (controller: string, i: number) => `${i + 1}@${controller}:${directoryIdOf(i + 1)}`
   const node = await site('dynamic', (controllers) => ({
     KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: controllers.join(),
-    STORAGE_FORMAT_ARGS: `--initial-controllers ${controllers.map((each, i) => `${i + 1}@${each}:${directoryIdOf(i + 1)}`)}`,
+    STORAGE_FORMAT_ARGS: `--initial-controllers ${controllers.map(voterOf)}`,
   }))
   await serving(...IDS.map(node))
   expect(identityOf('dynamic-2')).toContain(`directory.id=${directoryIdOf(2)}`)

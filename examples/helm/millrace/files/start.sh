@@ -18,5 +18,6 @@ if [ -z "${KAFKA_BROKER_RACK-unused}" ]; then
 fi
 quorum=--no-initial-controllers
 if [ "$KAFKA_NODE_ID" = 0 ]; then quorum=--standalone-if-new; fi
-millrace format ${CLUSTER_ID:+"--cluster-id=$CLUSTER_ID"} --config /etc/millrace/config/server.properties --ignore-formatted "$quorum"
-exec millrace start /etc/millrace/config/server.properties
+settings=/etc/millrace/config/server.properties
+millrace format ${CLUSTER_ID:+"--cluster-id=$CLUSTER_ID"} --config "$settings" --ignore-formatted "$quorum"
+exec millrace start "$settings"

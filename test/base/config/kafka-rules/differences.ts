@@ -41,9 +41,7 @@ const has = (key: string, pattern: RegExp) => (written: Written) => pattern.test
 
 export const DIFFERENCES: Readonly<Record<string, Recognizer>> = {
   'Missing protections': anyOf(
-    weRefuse(
-      /which millrace cannot run|a Java class that millrace cannot run|asks for (GSSAPI|a mechanism)|needs millrace\.tier\.url/,
-    ),
+    weRefuse(/millrace cannot run|asks for (GSSAPI|a mechanism)|needs millrace\.tier\.url/),
     weRefuse(/^replica\.selector\.class=/),
   ),
   'Open listeners': weRefuse(/secures \w+, but anybody who reaches|needs ssl\.truststore\.location/),
@@ -90,9 +88,8 @@ export const DIFFERENCES: Readonly<Record<string, Recognizer>> = {
     kafkaRefuses(
       /Class \S* ?(could not|cannot) be found|must implement|is not an instance of|String must be non-empty/,
     ),
-    kafkaRefuses(
-      /queued\.max\.request\.bytes|early\.start\.listeners|group\.share\.assignors|Disabling the 'classic'|Unknown compression type/i,
-    ),
+    kafkaRefuses(/queued\.max\.request\.bytes|early\.start\.listeners|group\.share\.assignors/),
+    kafkaRefuses(/Disabling the 'classic'|Unknown compression type/i),
     kafkaRefuses(/log\.cleaner\.dedupe\.buffer\.size|by zero/),
     kafkaRefuses(/auto\.join\.enable is only supported/),
     kafkaRefuses(/sasl\.mechanism\.inter\.broker\.protocol must be/, isOnly('controller')),
