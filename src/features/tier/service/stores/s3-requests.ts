@@ -17,6 +17,7 @@ import { backoffMsAfter } from '../../../../base/lib/backoff.ts'
 import { ownRequire } from '../../../../base/lib/libraries.ts'
 import { realClock } from '../../../../base/lib/real-env.ts'
 import type { S3Settings } from '../../config/resolve-tier.ts'
+import { S3Credentials } from './s3-credentials.ts'
 import { errorCodeOf } from './s3-xml.ts'
 import type { StoredObject } from './store.ts'
 
@@ -35,6 +36,18 @@ const RETRYING_MS_MAX = 10_000
 
 /** S3 sends these error codes with a 4xx status, although the same request may succeed later. */
 const TRANSIENT_ERROR_CODES = ['RequestTimeout', 'SlowDown', 'OperationAborted', 'ConditionalRequestConflict']
+/** S3 refuses temporary keys with these error codes and the status 400. It refuses other keys with 403. */
+const TOKEN_ERROR_CODES = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired']
+
+/** The regions whose names begin so have domains of their own. All others are under amazonaws.com. */
+const DOMAINS_BY_PREFIX = {
+  'cn-': 'amazonaws.com.cn',
+  'eusc-': 'amazonaws.eu',
+  'us-iso-': 'c2s.ic.gov',
+  'us-isob-': 'sc2s.sgov.gov',
+  'us-isof-': 'csp.hci.ic.gov',
+  'eu-isoe-': 'cloud.adc-e.uk',
+}
 
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'DELETE'
@@ -52,6 +65,8 @@ export interface S3Response extends StoredObject {
   readonly retryAfterMs: number
   /** The request was sent more than once, so an earlier attempt may already have taken effect. */
   readonly isRetry: boolean
+  /** The store says that the bucket is in this region, which is not that of the settings. Otherwise it is null. */
+  readonly otherRegion: string | null
 }
 
 /** An attempt has ended without a complete response. */
@@ -63,31 +78,21 @@ export class S3Requests {
   readonly #region: string
   readonly #agent: Agent
   readonly #aws4: typeof import('aws4')
-  readonly #credentials: () => Promise<Credentials>
+  readonly #credentials: S3Credentials
 
   constructor(settings: S3Settings) {
-    const { region, keys } = settings
-    const require = ownRequire()
     this.bucketUrl = bucketUrlOf(settings)
-    this.#region = region
+    this.#region = settings.region
     this.#agent = keepingAgent(this.bucketUrl, SOCKETS_MAX)
-    this.#aws4 = require('aws4')
-
-    // Without keys in the settings, AWS's default credential chain provides them.
-    if (keys === null) {
-      // The SDK's own agent would reach STS without Node's proxy.
-      const clientConfig = { region, requestHandler: { httpsAgent: require('node:https').globalAgent } }
-      this.#credentials = require('@aws-sdk/credential-provider-node').defaultProvider({ clientConfig })
-    } else {
-      this.#credentials = async () => keys
-    }
+    this.#aws4 = ownRequire()('aws4')
+    this.#credentials = new S3Credentials(settings)
   }
 
   /** Resolves to the response of the last attempt, whatever its status. Rejects if that attempt got no response. */
   async send(request: S3Request): Promise<S3Response> {
     let deadlineMs: number | undefined
     for (let attempt = 1; ; attempt++) {
-      const outcome = await this.#sendOnce(request, attempt > 1).catch((error) => {
+      const outcome = await this.#sendWithValidKeys(request, attempt > 1).catch((error) => {
         if (error instanceof Unreachable) return error
         throw error
       })
@@ -112,8 +117,23 @@ export class S3Requests {
     this.#agent.destroy()
   }
 
-  async #sendOnce(request: S3Request, isRetry: boolean): Promise<S3Response> {
-    const { path, headers } = this.#signed(request, await this.#credentials())
+  /** A request with refused keys has had no effect, so its repeat with new ones is no retry. */
+  async #sendWithValidKeys(request: S3Request, isRetry: boolean): Promise<S3Response> {
+    const keys = await this.#keys()
+    const response = await this.#sendOnce(request, keys, isRetry)
+    const hasNewKeys = refusesKeys(response) && (await this.#credentials.renew(keys))
+    return hasNewKeys ? this.#sendOnce(request, await this.#keys(), response.isRetry) : response
+  }
+
+  /** A credentials file may be missing for a moment while it is replaced, so a lack of keys is retried too. */
+  #keys(): Promise<Credentials> {
+    return this.#credentials.current().catch(({ message }: Error) => {
+      throw new Unreachable(`there are no keys for ${this.bucketUrl}: ${message}`)
+    })
+  }
+
+  async #sendOnce(request: S3Request, keys: Credentials, isRetry: boolean): Promise<S3Response> {
+    const { path, headers } = this.#signed(request, keys)
     try {
       const {
         status,
@@ -128,12 +148,14 @@ export class S3Requests {
         timeoutMs: ATTEMPT_MS_MAX,
       })
       const retryAfterSeconds = Number(received['retry-after'])
+      const region = /^[\w-]{1,64}$/.exec(`${received['x-amz-bucket-region'] ?? ''}`)?.[0] ?? this.#region
       return {
         status,
         // A gateway that compresses responses marks the etag as weak with `W/`, and If-Match never matches a weak etag.
         etag: received.etag?.replace(/^W\//, '') ?? '',
         retryAfterMs: Number.isNaN(retryAfterSeconds) ? 0 : 1000 * retryAfterSeconds,
         isRetry,
+        otherRegion: region === this.#region ? null : region,
         bytes,
       }
     } catch (error) {
@@ -141,7 +163,7 @@ export class S3Requests {
       // A store may close an idle connection, as MinIO does after a 412. That is no failure of the store, so the
       // request is repeated at once, and is not counted. The recursion ends, because each repeat uses up one pooled
       // connection.
-      if (error.wasClosedWhileIdle) return this.#sendOnce(request, true)
+      if (error.wasClosedWhileIdle) return this.#sendOnce(request, keys, true)
       throw new Unreachable(`${this.bucketUrl} cannot be reached: ${error.message}`)
     }
   }
@@ -164,10 +186,16 @@ export class S3Requests {
 function bucketUrlOf({ bucket, region, endpoint }: S3Settings): URL {
   if (endpoint !== null) return new URL(`${endpoint}/${bucket}/`)
 
+  const [, domain = 'amazonaws.com'] =
+    Object.entries(DOMAINS_BY_PREFIX).find(([start]) => region.startsWith(start)) ?? []
+  const amazonHost = `s3.${region}.${domain}`
   // Amazon's wildcard certificate does not cover the host name of a bucket whose name has dots.
-  const amazonHost = `s3.${region}.amazonaws.com`
   if (bucket.includes('.')) return new URL(`https://${amazonHost}/${bucket}/`)
   return new URL(`https://${bucket}.${amazonHost}/`)
+}
+
+function refusesKeys({ status, bytes }: S3Response): boolean {
+  return status === 401 || status === 403 || (status === 400 && TOKEN_ERROR_CODES.includes(errorCodeOf(bytes) ?? ''))
 }
 
 /** Whether the same request may get a better response later. */

@@ -153,14 +153,16 @@ export class S3Store implements Store {
     return (this.#prefix + key).split('/').map(encodeURIComponent).join('/')
   }
 
-  #requireSuccess(operation: string, { status, bytes }: S3Response): void {
+  #requireSuccess(operation: string, { status, bytes, otherRegion }: S3Response): void {
     if (status >= 200 && status < 300) return
 
     // The store's own text ends up in logs and terminals, so control characters are taken out of it.
     const error = rootOf(bytes)
     const explanation = [...textsOf(error, 'Code'), ...textsOf(error, 'Message')].join(': ')
     const printable = explanation.replace(/\p{C}/gu, ' ').slice(0, EXPLANATION_LENGTH_MAX)
-    throw new Error(`${this.#requests.bucketUrl} has refused a ${operation} with status ${status} ${printable}`)
+    const refusal = `${this.#requests.bucketUrl} has refused a ${operation} with status ${status} ${printable}`
+    // The step comes first, because reports cut a long problem short.
+    throw new Error(otherRegion === null ? refusal : `set millrace.tier.s3.region=${otherRegion}: ${refusal}`)
   }
 }
 
