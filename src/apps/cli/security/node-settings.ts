@@ -67,7 +67,8 @@ export function securitySettings({ configDir }: NodePlan): Setting[] {
   ]
 }
 
-export function serverProperties(node: NodePlan, nodes: readonly NodePlan[]): string {
+/** All nodes of a cluster get the same `stateSecret`. */
+export function serverProperties(node: NodePlan, nodes: readonly NodePlan[], stateSecret: string): string {
   const replicas = Math.min(nodes.length, 3)
   const minInSync = replicas < 3 ? 1 : 2
   return formatProperties([
@@ -93,5 +94,8 @@ export function serverProperties(node: NodePlan, nodes: readonly NodePlan[]): st
     '',
     '# CLIENTS takes SCRAM logins. INTERNAL and CONTROLLER take certificates of the authority.',
     ...securitySettings(node),
+    '',
+    '# A restore needs this secret to bring back the SCRAM users. Keep a copy of it away from the nodes.',
+    ['millrace.state.secret', stateSecret],
   ])
 }

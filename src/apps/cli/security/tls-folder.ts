@@ -7,7 +7,7 @@
 //
 // Invariants: only `renew` replaces a file, and it does so atomically. Only its owner can read a file, unless that is a
 // certificate.
-import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { decodeProperties, parseProperties } from '../../../base/config/properties.ts'
@@ -33,6 +33,7 @@ export const ADMIN_FILE = `${ADMIN_NAME}.properties`
 export const CLIENT_FILE = 'client.properties'
 export const SETTINGS_FILE = 'server.properties'
 const AUTHORITY_KEY_FILE = 'ca.key'
+const STATE_SECRET_BYTES = 32
 const NODE_FOLDER = /^node-(\d{1,9})$/
 
 /** The contents of files, by their paths in the folder. */
@@ -50,8 +51,9 @@ export class TlsFolder {
     const folder = new TlsFolder(path, days, createAuthority('millrace authority', AUTHORITY_DAYS))
     const { key, cert } = folder.#authority
     const files: Files = { [AUTHORITY_KEY_FILE]: key, [AUTHORITY_FILE]: cert }
+    const stateSecret = randomBytes(STATE_SECRET_BYTES).toString('base64url')
     for (const node of nodes)
-      Object.assign(files, folder.#nodeFiles(node.id, node.names, serverProperties(node, nodes)))
+      Object.assign(files, folder.#nodeFiles(node.id, node.names, serverProperties(node, nodes, stateSecret)))
     files[CLIENT_FILE] = formatProperties(folder.#connecting(addressesOf(nodes, 'clients'), 'SASL_SSL'))
     folder.#add({ ...files, ...folder.#clientFiles(ADMIN_NAME, addressesOf(nodes, 'internal')) })
     return folder

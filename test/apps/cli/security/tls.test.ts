@@ -36,6 +36,15 @@ test('each node gets settings without an open listener', async () => {
   expect(nodes.every(({ settings }) => settings['millrace.security.required'])).toBe(true)
 })
 
+test('all nodes of a cluster share a secret for its saved users, and another cluster has another', async () => {
+  const one = await initialized('secret')
+  const other = await initialized('other-secret', 'one')
+  expect(await one.tls('add five')).toContain('exit 0')
+  const secrets = new Set([1, 2, 5].map((id) => one.settingsOf(id).settings['millrace.state.secret']))
+  expect([...secrets]).toEqual([expect.stringMatching(/^.{43}$/)])
+  expect(secrets).not.toContain(other.settingsOf(1).settings['millrace.state.secret'])
+})
+
 test('only certificates are readable by others', async () => {
   const { dir, tls, names } = await initialized('private')
   expect(await tls('add five')).toContain('exit 0')
