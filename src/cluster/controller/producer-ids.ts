@@ -1,5 +1,6 @@
 // Allocates producer ids in blocks, so that handing one out seldom costs a write (KIP-730). Pure.
 import { assert } from '../../base/lib/assert.ts'
+import { FIRST_RANGES, siteRangeStart } from '../../base/model/producer-ids.ts'
 import type { ProducerIdsRecord } from '../../base/wire/generated/metadata-records.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
@@ -28,7 +29,9 @@ export function allocateProducerIds(
 ): Outcome<ResultOf<'allocate-producer-ids'>> {
   const error = validateBrokerEpoch(state, brokerId, brokerEpoch)
   if (error !== null) return { records: [], result: { error } }
-  const first = state.image.nextProducerId
+  const { image } = state
+  // A broker draws its incarnation id at random for each run, so two clusters begin at different ids.
+  const first = image.nextProducerId || siteRangeStart(image.brokers.get(brokerId)!.incarnationId, FIRST_RANGES)
   const nextProducerId = first + PRODUCER_ID_BLOCK_SIZE
   assert(Number.isSafeInteger(nextProducerId), 'producer ids do not run out')
   return {

@@ -62,10 +62,19 @@ test('producer ids are skipped only if the metadata knows of fewer than were all
   const play = new ClusterPlay().join(1)
   const allocate = () => play.do('allocate-producer-ids', { brokerId: 1, brokerEpoch: play.epochOf(1) }).result
   allocate()
-  play.do('bootstrap', { producerIdMark: 1000 })
-  expect(allocate()).toMatchObject({ first: 1000 })
-  play.do('bootstrap', { producerIdMark: 3000 })
-  expect(allocate()).toMatchObject({ first: 3000 + PRODUCER_ID_GAP })
+  const next = play.committed.nextProducerId
+  play.do('bootstrap', { producerIdMark: next })
+  expect(allocate()).toMatchObject({ first: next })
+  play.do('bootstrap', { producerIdMark: next + 2000 })
+  expect(allocate()).toMatchObject({ first: next + 2000 + PRODUCER_ID_GAP })
+})
+
+test('a cluster that has counted its producer ids from 0 goes on with them', () => {
+  const play = new ClusterPlay().join(1)
+  play.commit([{ type: 'ProducerIdsRecord', brokerId: 1, brokerEpoch: play.epochOf(1), nextProducerId: 3000 }])
+  play.failOver()
+  const { result } = play.do('allocate-producer-ids', { brokerId: 1, brokerEpoch: play.epochOf(1) })
+  expect(result).toMatchObject({ first: 3000 })
 })
 
 test.each([true, false])('a rescued node leads what it was in sync with; eligible leader replicas: %s', (elr) => {

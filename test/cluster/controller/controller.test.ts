@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { ErrorCode, errorName } from '../../../src/base/model/error-codes.ts'
+import { isInSiteRange } from '../../../src/base/model/producer-ids.ts'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
 import type { CommandOf, CommandType, NewTopic, ResultOf } from '../../../src/cluster/controller/commands.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
@@ -412,11 +413,14 @@ test('producer ids come in blocks that never overlap, also over a restart', () =
   const play = new Play()
   const brokerEpoch = play.broker(1)
   const allocate = (from: Play) => from.do('allocate-producer-ids', { brokerId: 1, brokerEpoch }).result
-  expect([allocate(play), allocate(play)]).toEqual([
-    { error: null, first: 0, count: 1000 },
-    { error: null, first: 1000, count: 1000 },
+  const blocks = [allocate(play), allocate(play)]
+  const { first } = blocks[0] as { first: number }
+  expect(isInSiteRange(first)).toBe(true)
+  expect(blocks).toEqual([
+    { error: null, first, count: 1000 },
+    { error: null, first: first + 1000, count: 1000 },
   ])
-  expect(allocate(new Play({}, play.log, 2))).toMatchObject({ first: 2000 })
+  expect(allocate(new Play({}, play.log, 2))).toMatchObject({ first: first + 2000 })
   const stale = play.do('allocate-producer-ids', { brokerId: 1, brokerEpoch: brokerEpoch + 1 })
   expect(stale).toMatchObject({ records: [], result: { error: { code: ErrorCode.StaleBrokerEpoch } } })
 })

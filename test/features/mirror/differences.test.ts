@@ -196,7 +196,7 @@ async function pausedInTransaction(isCommit: boolean) {
 test('an aborted record stays aborted when the source has removed its marker during an outage', async () => {
   const { west } = await pausedInTransaction(false)
   await west.run('mirror resume east')
-  await west.untilStatus(/table-0 is stopped: .*compacted the transaction of producer 0 from offset 0 on/)
+  await west.untilStatus(/table-0 is stopped: .*compacted the transaction of producer \d+ from offset 0 on/)
   expect(await readCommitted(west.client, 'table', 0)).toEqual([])
 
   await west.ok('mirror resume east --discard')

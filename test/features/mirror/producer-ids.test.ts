@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode, errorName } from '../../../src/base/model/error-codes.ts'
-import { isInSiteRange } from '../../../src/base/model/producer-ids.ts'
+import { hasJumped, isInSiteRange } from '../../../src/base/model/producer-ids.ts'
 import { initProducerIdApi } from '../../../src/base/wire/generated/22-init-producer-id.ts'
 import { offsetForLeaderEpochApi } from '../../../src/base/wire/generated/23-offset-for-leader-epoch.ts'
 import { decodeProducerSnapshot } from '../../../src/storage/log/segment/producer-snapshot.ts'
@@ -41,9 +41,10 @@ async function send({ client }: Site, value: string, producerId: number, baseSeq
   return errorCode === ErrorCode.None ? baseOffset : errorName(errorCode)
 }
 
-test('each site of a chain has ids of its own, also with a block in hand, after a restart and after a reversal', async () => {
+test('each site of a chain has ids of its own from its first one on, also after a restart and after a reversal', async () => {
   const { east, west, north } = await startSites({ east: {}, west: {}, north: {} })
-  for (const site of [east, west, north]) expect(await newProducerId(site)).toBe(0)
+  const firstIds = await Promise.all([east, west, north].map(newProducerId))
+  expect(new Set(firstIds.filter(isInSiteRange)).size).toBe(3)
   await east.create('orders', {}, ['a'])
   await west.ok('mirror start east --topics orders')
   await north.ok('mirror start west --topics orders')
@@ -51,12 +52,13 @@ test('each site of a chain has ids of its own, also with a block in hand, after 
   await east.ok('mirror reverse west')
 
   const ids = await Promise.all([east, west, north].map(newProducerId))
+  expect(ids).toEqual(firstIds.map((id) => id + 1))
   expect(ids.filter(isInSiteRange)).toEqual(ids)
   const [lowest, middle, highest] = ids.toSorted((a, b) => a - b)
   expect(Math.min(middle! - lowest!, highest! - middle!)).toBeGreaterThan(1_000_000)
 
   await west.broker.crash()
-  expect(await newProducerId(await west.start())).toBe(ids[1]! + 1000)
+  expect(await newProducerId(await west.start())).toSatisfy(hasJumped)
 })
 
 test.each([

@@ -34,7 +34,7 @@ test('an exhausted block is followed by another, which is requested once', async
   const context = await controlContext()
   const ids = await Promise.all(Array.from({ length: 2500 }, () => context.producerIds.take()))
   expect(new Set(ids).size).toBe(2500)
-  expect(context.image.nextProducerId).toBe(3000)
+  expect(context.image.nextProducerId).toBe((ids[0] as number) + 3000)
 })
 
 test('a producer gets a retriable error while no id is available', async () => {

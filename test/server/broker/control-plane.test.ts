@@ -95,13 +95,13 @@ test('a restart brings back topics, configs and producer ids; the broker leads i
   const brokerEpoch = await joinCluster(first)
   await create(first, topic('a', 1, 2), topic('b', 2))
   await first.submit('delete-topics', { topics: [{ name: 'b', topicId: null }] })
-  await first.submit('allocate-producer-ids', { brokerId: 1, brokerEpoch })
+  const block = (await first.submit('allocate-producer-ids', { brokerId: 1, brokerEpoch })) as { first: number }
   await first.close()
 
   const second = await start(disk)
   expect([...second.image.topics.all()].map(({ name }) => name)).toEqual(['a'])
   expect(second.image.configs.ofTopic('a')?.get('retention.ms')).toBe('1000')
-  expect([second.epoch, second.image.nextProducerId]).toEqual([2, 1000])
+  expect([second.epoch, second.image.nextProducerId]).toEqual([2, block.first + 1000])
   expect(await joinCluster(second, 2)).toBeGreaterThan(brokerEpoch)
   expect(second.image.topics.byName('a')?.partitions.map(({ leaderEpoch }) => leaderEpoch)).toEqual([1, 1])
 })

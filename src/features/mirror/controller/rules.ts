@@ -1,7 +1,7 @@
 // Joins mirrors to the controller's own commands. Pure.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { isInSiteRange, siteRangeStart } from '../../../base/model/producer-ids.ts'
+import { hasJumped, MIRROR_RANGES, siteRangeStart } from '../../../base/model/producer-ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ApiError, Registration } from '../../../cluster/controller/commands.ts'
 import { configRecords } from '../../../cluster/controller/configs/config-changes.ts'
@@ -23,10 +23,10 @@ export const MIRROR_RULES: FeatureRules = {
   deletionRecords: mirrorDeletionRecords,
 }
 
-/** A cluster that has a site range keeps it: see base/model/producer-ids.ts. `seed` is random. */
+/** A cluster jumps only once: see base/model/producer-ids.ts. `seed` is random. */
 export function ensureSiteRange({ image }: ControllerState, seed: Uuid): Outcome<null> {
-  if (isInSiteRange(image.nextProducerId)) return { records: [], result: null }
-  const nextProducerId = siteRangeStart(seed)
+  if (hasJumped(image.nextProducerId)) return { records: [], result: null }
+  const nextProducerId = siteRangeStart(seed, MIRROR_RANGES)
   return { records: [{ type: 'ProducerIdsRecord', brokerId: -1, brokerEpoch: -1, nextProducerId }], result: null }
 }
 

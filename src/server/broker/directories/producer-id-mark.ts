@@ -12,6 +12,7 @@ import type { Disk } from '../../../base/lib/env.ts'
 import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 import { PRODUCER_ID_GAP } from '../../../cluster/controller/producer-ids.ts'
+import type { RecoveredMetadata } from '../../../cluster/raft/store/recovery.ts'
 import { readLastRun } from '../../../storage/shard-storage/recovery/last-run.ts'
 
 const FILE = 'millrace.producer-ids'
@@ -24,16 +25,16 @@ export class ProducerIdMark {
   #stored: number
   #storing: Promise<void> = Promise.resolve()
 
-  /** `endOffset` is the end of the metadata log as the start found it. */
-  static async open(disk: Disk, logDirectory: string, endOffset: number): Promise<ProducerIdMark> {
+  /** `found` is the metadata log as the start found it. */
+  static async open(disk: Disk, logDirectory: string, found: RecoveredMetadata): Promise<ProducerIdMark> {
     const path = join(logDirectory, FILE)
     const text = await readSpareFile(disk, path)
     if (text !== null && /^\d{1,15}\n$/.test(text)) return new ProducerIdMark(disk, path, Number(text))
     const mark = new ProducerIdMark(disk, path, 0)
     // Apache Kafka and earlier releases leave no mark. The broker epoch of their last run is an offset that the log
     // must contain.
-    if (text !== null || (await readLastRun(disk, logDirectory, '', 0)).brokerEpoch >= endOffset)
-      mark.value = PRODUCER_ID_GAP
+    if (text !== null || (await readLastRun(disk, logDirectory, '', 0)).brokerEpoch >= found.log.endOffset)
+      mark.value = Math.max(PRODUCER_ID_GAP, nextProducerIdIn(found) + 1)
     return mark
   }
 
@@ -64,4 +65,9 @@ export class ProducerIdMark {
     await replaceSmallFile(this.#disk, this.#path, `${value}\n`)
     this.#stored = value
   }
+}
+
+function nextProducerIdIn({ snapshot, batches }: RecoveredMetadata): number {
+  const records = [snapshot?.outline ?? [], ...batches.map(({ batch }) => batch.records)].flat()
+  return records.findLast((record) => record.type === 'ProducerIdsRecord')?.nextProducerId ?? 0
 }

@@ -40,7 +40,7 @@ const CONFLICTS = [SEQUENCE_DUPLICATE, ErrorCode.OutOfOrderSequenceNumber, Error
 
 /**
  * A producer that outlives a failover writes to all its topics on the second site, copied or not. So in a cluster
- * with a site range, an id from before the jump may have come from another site in any topic.
+ * that has jumped to a site range, an id from before the jump may have come from another site in any topic.
  */
 export function mayComeFromOtherSite(log: PartitionLog, producerId: number, nextProducerId: number): boolean {
   return producerId >= 0 && (log.config.hasForeignProducers || isRetiredProducerId(producerId, nextProducerId))
