@@ -194,6 +194,8 @@ export interface ControlContext extends RequestContext {
   topicTraffic(): Promise<readonly RankedTraffic[]>
   readonly features: readonly ApiFeature<ControlContext>[]
   queueNotices(): Promise<readonly QueueNotice[]>
+  /** It is missing on a node that is only a controller. */
+  readonly strays?: { warnings(): Promise<string[]> } | undefined
   readonly logLevel: { readonly current: LogLevel; set(level: LogLevel): void }
   /**
    * Sends the controller's part of a request that `isServedHere`, and resolves to the response body. It is missing

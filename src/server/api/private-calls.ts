@@ -41,10 +41,10 @@ const OWN_CALLS = [
   atBroker(DESCRIBE_LINKS, (_, context) => context.links()),
   atBroker(DESCRIBE_TRAFFIC, (_, context) => describeTraffic(context)),
   atBroker(DESCRIBE_VERDICTS, (_, context) => describeVerdicts(context)),
-  atBroker(
-    DESCRIBE_RELOCATIONS,
-    async (_, { relocations, nodeId }) => relocations?.report() ?? { ...NO_RELOCATIONS, nodeId },
-  ),
+  atBroker(DESCRIBE_RELOCATIONS, async (_, { relocations, strays, nodeId }) => {
+    const report = (await relocations?.report()) ?? { ...NO_RELOCATIONS, nodeId }
+    return { ...report, warnings: [...report.warnings, ...((await strays?.warnings()) ?? [])] }
+  }),
   atBroker(DESCRIBE_RIGHTS, async (query, context) => describeRights(query, context)),
 ]
 

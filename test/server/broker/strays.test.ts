@@ -1,10 +1,12 @@
-// Stray partitions, which the metadata does not have, are set aside, logged, and removed after a day.
+// Stray partitions, which the metadata does not have, are set aside and logged. Departed ones go after a day.
 import { expect, test } from 'vitest'
 import type { Log } from '../../../src/base/observe/log.ts'
-import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { type MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { LastKnownReplicas } from '../../../src/server/broker/control/last-known-replicas.ts'
 import type { DataDirectories } from '../../../src/server/broker/directories/data-directories.ts'
 import { Strays } from '../../../src/server/broker/directories/strays.ts'
 import { LogDirectories } from '../../../src/storage/shard-storage/disk/log-directories.ts'
+import { removeDirectory } from '../../../src/storage/shard-storage/disk/renamed-directories.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
 import { FakeDisk, fakeEnv } from '../../cluster/raft/fake-disk.ts'
 import { imageOf } from '../api/harness.ts'
@@ -40,6 +42,7 @@ function straysOn(disk: FakeDisk, image: MetadataImage, sleep = async (_ms: numb
     directories: directories as DataDirectories,
     image,
     deletedTopics: new Set([DELETED]),
+    wasReplica: () => true,
     log: { info: note, warn: note } as unknown as Log,
     ...options,
   })
@@ -118,4 +121,62 @@ test('a partition that only other brokers have is set aside', async () => {
   const { strays } = straysOn(disk, imageOf(brokerRecord(1), topicRecord('t', 1), ...partitions))
   await strays.settle()
   expect(await disk.list('data')).toEqual(['t-0', expect.stringMatching(/^t-1\..*-stray$/)])
+})
+
+const OF_OLD_RELEASE = 'old-0.0000000000017000800000000000000a-stray'
+
+test('what an older copy of the metadata lacks stays, and is reported until the operator removes it', async () => {
+  const disk = await diskWith({ 't-0': UNKNOWN, [OF_OLD_RELEASE]: THEIRS })
+  const start = async () => {
+    const sleep = () => expect.unreachable('nothing is to be removed')
+    const { strays, lines } = straysOn(disk, imageOf(brokerRecord(1)), sleep, { wasReplica: () => false })
+    await strays.settle()
+    await strays.keep()
+    expect(lines).toEqual([{ directory: 'data', partitions: 2, bytes: 200, names: expect.any(Array) }])
+    return strays
+  }
+  await start()
+  const names = await disk.list('data')
+  wallMs += 1000 * HOUR_MS
+  const strays = await start()
+  expect(await disk.list('data')).toEqual(names)
+  expect(await strays.warnings()).toEqual([expect.stringContaining('data has 2 stray partitions')])
+
+  for (const name of names) await removeDirectory(disk, `data/${name}`, UNKNOWN)
+  expect(await strays.warnings()).toEqual([])
+})
+
+test('a partition that came here after the backup stays until its topic is deleted', async () => {
+  const disk = await diskWith({ 't-0': UNKNOWN, 't-1': UNKNOWN })
+  const image = imageOf(brokerRecord(1), topicRecord('t', 1), partitionRecord(1, 0, { replicas: [2, 3] }))
+  let hours = 0
+  const sleep = async (ms: number) => {
+    wallMs += ms
+    if (++hours < 100) return
+    image.apply({ offset: 100, epoch: 1, records: [{ type: 'RemoveTopicRecord', topicId: UNKNOWN }] })
+  }
+  const { strays } = straysOn(disk, image, sleep, { wasReplica: () => false })
+  await strays.settle()
+  await strays.keep()
+  while ((await disk.list('data')).length > 0) await new Promise((resolve) => setImmediate(resolve))
+  expect(hours).toBe(100)
+})
+
+const CREATION = { offset: 9, epoch: 1, records: [topicRecord('t', 1), partitionRecord(1, 0, { replicas: [1] })] }
+const LATER = { offset: 20, epoch: 2, records: [] }
+
+test.each<[string, MetadataBatch[], MetadataBatch[], boolean]>([
+  ['its own log has, and the cluster confirms', [CREATION], [CREATION, LATER], true],
+  ['its own log has, when a snapshot replaces that', [CREATION], [], true],
+  ['only the history of the cluster has', [], [CREATION, LATER], false],
+  ['its own log has, and the history of the cluster lacks', [CREATION], [{ ...LATER, offset: 5 }], false],
+])('did the node know a replica that %s?', (_, own, committed, isKnown) => {
+  const replicas = new LastKnownReplicas(1, own, (own.at(-1)?.offset ?? -1) + 1)
+  const image = new MetadataImage()
+  for (const batch of committed) {
+    replicas.beforeBatch(image, batch)
+    image.apply(batch)
+  }
+  replicas.beforeSnapshot(image, 50)
+  expect(replicas.has(UNKNOWN, 0)).toBe(isKnown)
 })

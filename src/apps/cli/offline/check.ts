@@ -34,7 +34,7 @@ import { requireKnownFormat } from '../../../storage/shard-storage/disk/format-v
 import { LogStartCheckpoint } from '../../../storage/shard-storage/disk/log-start-checkpoint.ts'
 import { CLEAN_OFFSETS_FILE, OffsetCheckpoint } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
 import { isOtherTopicId, METADATA_FILE, readTopicId } from '../../../storage/shard-storage/disk/renamed-directories.ts'
-import { listStrays, STRAYS_KEPT_MS } from '../../../storage/shard-storage/disk/stray-directories.ts'
+import { listStrays, NEVER_MS, STRAYS_KEPT_MS } from '../../../storage/shard-storage/disk/stray-directories.ts'
 import {
   byPartition,
   NO_SURROUNDINGS,
@@ -312,11 +312,10 @@ class DirectoryCheck {
       this.#report({ log, verdict: 'stray', detail })
     }
     for (const { path, topicId, sinceMs } of await listStrays(this.#disk, this.#directory)) {
-      const until = sinceMs === null ? 'a day after the next start' : new Date(sinceMs + STRAYS_KEPT_MS).toISOString()
-      const isOfKnownTopic = this.#image.topics.byId(topicId) !== undefined
-      const detail = isOfKnownTopic
-        ? `its replica has left this directory: it is kept until ${until}, and for as long as the tier lacks its records`
-        : `metadata had no topic with its id, ${topicId}: it is kept until ${until}`
+      const hasDay = sinceMs !== null && sinceMs !== NEVER_MS
+      const detail = hasDay
+        ? `its replica has left this directory: it is kept until ${new Date(sinceMs + STRAYS_KEPT_MS).toISOString()}, and for as long as the tier lacks its records`
+        : `metadata does not have it here, and its topic id is ${topicId}: it stays until you remove it, or its topic is deleted`
       this.#report({ log: path.slice(this.#directory.length + 1), verdict: 'stray', detail })
     }
     for (const name of await this.#disk.list(this.#directory)) {

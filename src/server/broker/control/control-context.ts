@@ -37,7 +37,7 @@ interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage'
 export interface ControlContextOptions
   extends Pick<
     ControlContext,
-    'load' | 'queueNotices' | 'balancer' | 'links' | 'clockJumpMs' | 'logLevel' | 'relocations'
+    'load' | 'queueNotices' | 'balancer' | 'links' | 'clockJumpMs' | 'logLevel' | 'relocations' | 'strays'
   > {
   readonly env: Env
   readonly settings: Settings
@@ -107,6 +107,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     load: options.load,
     topicTraffic: async () => (await shards?.topicTraffic()) ?? [],
     relocations: options.relocations,
+    strays: options.strays,
     features: [...CONTROL_FEATURES.map((feature) => feature.apiOf(settings)), ...options.services],
     queueNotices: options.queueNotices,
     describeLogDirs: async () => {

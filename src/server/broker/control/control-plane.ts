@@ -45,6 +45,7 @@ import { hasRescueNote, removeRescueNote } from '../directories/rescue-note.ts'
 import { needsValidation, outlineOf, requireSupported } from '../metadata-guard.ts'
 import { UncleanElections } from '../unclean-elections.ts'
 import { firstRecords } from './first-records.ts'
+import { LastKnownReplicas } from './last-known-replicas.ts'
 
 /** The active controller of a cluster checks at least this often whether this thread has stalled, and for how long. */
 const STALL_CHECK_MS = 1000
@@ -102,6 +103,8 @@ export class ControlPlane {
   /** The topics whose deletion was applied before `forgetDeletions`. */
   readonly deletedTopics: ReadonlySet<Uuid>
   #deleted: Set<Uuid> | null
+  /** It is null after `forgetDeletions`, and on a single node, whose metadata does not change while it is down. */
+  lastKnownReplicas: LastKnownReplicas | null = null
   #quorum: QuorumDriver | null = null
   #leader: QuorumLeader = { epoch: -1, leaderId: NO_BROKER, endpoints: [] }
   /** The number of quorum leader elections that this node has seen. */
@@ -156,6 +159,7 @@ export class ControlPlane {
       onCurrent: () => plane.#onCurrent(),
       leavingUntil: () => plane.#leavingUntil,
       onCommitted: (batch) => {
+        plane.lastKnownReplicas?.beforeBatch(plane.image, batch)
         plane.image.apply(batch)
         if (needsValidation(batch)) plane.#validate()
         plane.#onApplied(batch)
@@ -223,8 +227,9 @@ export class ControlPlane {
     return result
   }
 
-  /** Stops adding to `deletedTopics`, which only the start needs. */
+  /** Stops adding to `deletedTopics`, and drops `lastKnownReplicas`. Only the start needs them. */
   forgetDeletions(): void {
+    this.lastKnownReplicas = null
     this.#deleted = null
   }
 
@@ -268,9 +273,11 @@ export class ControlPlane {
         return []
       })
     }
+    const ownBatches = recovered.batches.map(({ batch }) => batch)
+    if (cluster !== null) this.lastKnownReplicas = new LastKnownReplicas(nodeId, ownBatches, recovered.log.endOffset)
     if (cluster?.isVoter === false) return
     if (cluster !== null) this.#localUsers = outline.features.size > 0 ? outline : securityOf(this.#firstRecords)
-    this.#producerIds = await ProducerIdMark.open(env.disk, logDirectory, recovered.log.endOffset)
+    this.#producerIds = await ProducerIdMark.open(env.disk, logDirectory, recovered)
     this.#isRescued = await hasRescueNote(env.disk, logDirectory)
   }
 
@@ -318,6 +325,7 @@ export class ControlPlane {
    * for each turn.
    */
   #takeSnapshot(snapshot: MetadataSnapshot): Promise<void> | undefined {
+    this.lastKnownReplicas?.beforeSnapshot(this.image, snapshot.offset)
     const batches = loadSnapshot(this.image, snapshot)
     const applyInTurns = async () => {
       for (const batch of batches) {

@@ -1,11 +1,12 @@
 // Stray directories: those of partitions that metadata does not have, although it has no deletion of their topic
 // either. The metadata log may be an older copy. Their records were acknowledged, so they are set aside under Apache
-// Kafka's name for strays and kept for a day. They move back as soon as metadata has the partition again.
+// Kafka's name for strays. They move back as soon as metadata has the partition again. One whose replica is known to
+// have left the node is kept for a day, and any other until an operator removes it.
 //
 //   t-0                                       the partition's own name
 //   t-0.<topic id, letters and digits>-stray  set aside; the journals of the last run may have more of it
 //   t-0.<32 hexadecimal digits>-stray         complete; the digits are a version 7 UUID with the time when its day
-//                                             began
+//                                             began, or with the last time that it can hold if it has no day
 //
 // Strays that Apache Kafka has named have a UUID of another version, and are left alone.
 //
@@ -24,6 +25,8 @@ const COMPLETE = /^[0-9a-f]{12}7[0-9a-f]{19}$/
 const ANY_UUID = /^[0-9a-f]{32}$/
 const TIME_DIGITS = 12
 export const STRAYS_KEPT_MS = DAY_MS
+/** The day of a stray that stays begins at this time, which no clock reaches. So earlier releases keep it too. */
+export const NEVER_MS = 16 ** TIME_DIGITS - 1
 
 /** The partitions that metadata knows, as far as a log directory needs them. */
 export interface KnownPartitions {
@@ -44,7 +47,7 @@ export interface StrayDirectory {
   readonly path: string
   readonly topicId: Uuid
   readonly partition: number
-  /** When its day of retention began; null while it may be incomplete. */
+  /** When its day of retention began, or `NEVER_MS`; null while it may be incomplete. */
   readonly sinceMs: number | null
 }
 
@@ -126,7 +129,7 @@ export async function listStrays(disk: Disk, root: string): Promise<StrayDirecto
   return strays
 }
 
-/** Marks a stray as complete, which starts its day of retention. */
+/** Marks a stray as complete. Its day of retention begins at `wallMs`. */
 export async function markComplete(
   disk: Disk,
   stray: StrayDirectory,
