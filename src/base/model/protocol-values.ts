@@ -95,3 +95,14 @@ export const RECOVERED = 0
 
 /** With this body of ApiVersions, millrace names itself as a client of another node. */
 export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '2', clusterId: null, nodeId: -1 }
+
+/** With this replication factor, a new topic gets its cluster's default. */
+export const DEFAULT_REPLICATION_FACTOR = -1
+
+/**
+ * Returns the replication factor of a topic's copy in a cluster with so many registered brokers. A single replica says
+ * only that the original had no more brokers, or no setting, so the copy gets its own cluster's default then.
+ */
+export function replicationFactorOfCopy(original: number, brokerCount: number): number {
+  return original > 1 ? Math.min(original, brokerCount) : DEFAULT_REPLICATION_FACTOR
+}

@@ -7,7 +7,8 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import { type DeleteTopicsRequest, deleteTopicsCodec } from '../../base/wire/generated/20-delete-topics.ts'
 import type { DeletedTopic, TopicReference } from '../../cluster/controller/commands.ts'
-import { type ControlContext, defineControlApi } from './define-api.ts'
+import { prepareDeletion } from './api-feature.ts'
+import { type ControlContext, defineControlApi, type ForwardingContext } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
 import { withinMutationQuota } from './mutation-quota.ts'
 import { hasClusterWide, isTopicAllowed, topicDenied } from './permissions.ts'
@@ -18,7 +19,30 @@ const TOPIC_ID_VERSION = 6
 /** Before this version clients don't know TOPIC_DELETION_DISABLED. */
 const DELETION_DISABLED_VERSION = 3
 
-export const deleteTopics = defineControlApi(deleteTopicsCodec, async (request, context) => {
+export const deleteTopics = defineControlApi(
+  deleteTopicsCodec,
+  async (request, context) => (await rejectUnprepared(request, context)) ?? deleteAllowed(request, context),
+  { rejectForwarding: rejectUnprepared },
+)
+
+/** Lets the features prepare the deletion. Resolves to the response if one of them refuses, and otherwise to null. */
+async function rejectUnprepared(request: DeleteTopicsRequest, context: ForwardingContext) {
+  const { timeoutMs } = request
+  if (timeoutMs <= 0) return null
+  const requested = references(request, context.apiVersion)
+  const topics = requested.flatMap(
+    ({ name, topicId }) => name ?? context.image.topics.byId(topicId ?? ZERO_UUID)?.name ?? [],
+  )
+  const isAllowed = (name: string) => authorize({ name, topicId: null }, context) === null
+  const error = await prepareDeletion({ topics, timeoutMs, isAllowed }, context.features)
+  if (error === null) return null
+  if (context.apiVersion < MESSAGE_VERSION) context.warn(error.message)
+  return {
+    responses: requested.map(({ name, topicId }) => ({ name, topicId: topicId ?? ZERO_UUID, ...errorFields(error) })),
+  }
+}
+
+async function deleteAllowed(request: DeleteTopicsRequest, context: ControlContext) {
   const requested = references(request, context.apiVersion)
   const denials = requested.map((topic) => authorize(topic, context))
   const topics = requested.filter((_, i) => denials[i] === null)
@@ -48,10 +72,10 @@ export const deleteTopics = defineControlApi(deleteTopicsCodec, async (request, 
     }
   }
   return { responses }
-})
+}
 
 /** Returns the result for a topic that the caller may not delete, or null to leave the topic to the controller. */
-function authorize(topic: TopicReference, context: ControlContext): DeletedTopic | null {
+function authorize(topic: TopicReference, context: ForwardingContext): DeletedTopic | null {
   const { topics } = context.image
   const { topicId } = topic
   // The controller rejects an entry that has neither a name nor an id, or both.

@@ -2,6 +2,7 @@
 
 import type { ChangeItem } from '../../base/model/audited-change.ts'
 import type { ControllerCall, ControllerOutcome } from '../../base/model/controller-calls.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { BrokerCall } from '../../base/model/private-calls.ts'
 import type { DescribeLogDirsRequest, DescribeLogDirsResponse } from '../../base/wire/generated/35-describe-log-dirs.ts'
 import type {
@@ -33,6 +34,13 @@ export type HandledByController<Context, Argument = unknown> = Handled<
   Context
 >
 
+export interface TopicDeletion {
+  readonly topics: readonly string[]
+  readonly timeoutMs: number
+  /** The audit log notes each denial, so a feature asks only about the topics that concern it. */
+  isAllowed(topic: string): boolean
+}
+
 type LogDirsTags = Promise<Partial<DescribeLogDirsResponse>>
 type AlteredResources = IncrementalAlterConfigsResponse['responses']
 
@@ -41,6 +49,8 @@ export interface ApiFeature<Context> {
   readonly controllerCalls?: readonly HandledByController<Context>[]
   /** Returns why these topic configs need Alter on the cluster, or null. */
   whyReserved?(configs: ReadonlyMap<string, string | null>): string | null
+  /** A broker awaits this before it has topics deleted. Resolves to why none of them may be deleted, or to null. */
+  beforeDeletion?(deletion: TopicDeletion): Promise<string | null>
   /** The state that arrives with a topic may have these members: see client/admin/travelling-state.ts. */
   readonly travelling?: { readonly example: object; readonly optional: readonly string[] }
 
@@ -68,4 +78,16 @@ export function configsTunnelOf<Context>(
   features: readonly ApiFeature<Context>[],
 ) {
   return features.find(({ configsTunnel }) => configsTunnel?.isUsedBy(request))?.configsTunnel
+}
+
+/** Resolves to the refusal of the first feature that has one, or to null. */
+export async function prepareDeletion(
+  deletion: TopicDeletion,
+  features: readonly Pick<ApiFeature<unknown>, 'beforeDeletion'>[],
+): Promise<ApiError | null> {
+  for (const feature of features) {
+    const message = (await feature.beforeDeletion?.(deletion)) ?? null
+    if (message !== null) return { code: ErrorCode.PolicyViolation, message }
+  }
+  return null
 }

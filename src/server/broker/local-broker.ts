@@ -33,6 +33,7 @@ import type { Log } from '../../base/observe/log.ts'
 import type { MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
 import { isUnknownConfig } from '../../cluster/metadata/notices.ts'
 import { untornTopicsOf } from '../../storage/shard-storage/recovery/last-run.ts'
+import { prepareDeletion, type TopicDeletion } from '../api/api-feature.ts'
 import type { RequestFaults } from '../net/requests.ts'
 import { LeaseMemory } from '../shard/produce/lease-memory.ts'
 import type { ClosedLogs } from '../shard/reports/closed-logs.ts'
@@ -252,6 +253,8 @@ export class LocalBroker implements EngineBroker {
     return this.#counters.map((counters) => counters.snapshot())
   }
 
+  beforeDeletion = (deletion: TopicDeletion) => prepareDeletion(deletion, this.#services.features)
+
   submit: ControlPlane['submit'] = (type, command) => this.#plane!.submit(type, command)
 
   async start(): Promise<void> {
@@ -289,6 +292,7 @@ export class LocalBroker implements EngineBroker {
       directories,
       image,
       deletedTopics,
+      wasReplica: (topicId, partition) => plane.lastKnownReplicas?.has(topicId, partition) ?? false,
       whyNeeded,
       log: this.#log,
     })
@@ -542,6 +546,7 @@ export class LocalBroker implements EngineBroker {
         load: () => nodeLoadOf(this.shared),
         services: this.#services.features,
         relocations: this.#relocations!,
+        strays: this.#strays!,
         allocateProducerIds: forwarding?.allocateProducerIds ?? allocate,
       }),
       forwarding,

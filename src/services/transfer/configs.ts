@@ -145,3 +145,8 @@ export function labelOf({ resourceType, resourceName }: ConfigResource): string 
   if (resourceName === ALL_BROKERS) return 'all brokers'
   return `${RESOURCE_TYPES[resourceType]!.noun} ${resourceName}`
 }
+
+/** A reassignment adds replicas to a partition for a while, so the smallest count is taken for the topic's. */
+export function replicationFactorOf(partitions: readonly { readonly replicaNodes: readonly number[] }[]): number {
+  return partitions.reduce((least, { replicaNodes }) => Math.min(least, replicaNodes.length), Number.POSITIVE_INFINITY)
+}

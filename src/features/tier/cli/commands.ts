@@ -163,7 +163,11 @@ function addSelectionFlags(command: Command, meaningOfAll: string): void {
 function addRestoreFlags(command: Command): void {
   const parseReplicationFactor = integerParser(1, REPLICATION_FACTOR_MAX)
   command
-    .option('--replication-factor <count>', 'use this in place of the stored one', parseReplicationFactor)
+    .option(
+      '--replication-factor <count>',
+      "the replicas of each topic (default: as stored, or this cluster's default in place of 1)",
+      parseReplicationFactor,
+    )
     .option('--skip <part,...>', `leave out these parts of the state: ${STATE_PARTS.join(', ')}`, collectParts)
 }
 

@@ -7,12 +7,15 @@
 
 import { threadProgram } from '../../../base/lib/package-folder.ts'
 import { threadsShareDescriptors } from '../../../base/lib/platform.ts'
+import { within } from '../../../base/lib/within.ts'
 import type { Family } from '../../../base/observe/prometheus.ts'
 import type { DescribeLogDirsRequest } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { PROBLEM_LENGTH_MAX } from '../../../server/api/35-describe-log-dirs.ts'
+import type { TopicDeletion } from '../../../server/api/api-feature.ts'
 import type { ControlContext } from '../../../server/api/define-api.ts'
+import { atBroker } from '../../../server/api/private-calls.ts'
 import type { ControlPlane } from '../../../server/broker/control/control-plane.ts'
 import type { FeatureService, ServiceHost } from '../../../server/broker/control-feature.ts'
 import type { DataDirectories } from '../../../server/broker/directories/data-directories.ts'
@@ -26,9 +29,21 @@ import { type CallTier, type RelayToTier, type TierReport, type TierTraffic, tot
 import { findLostRun, lastCopyWarning } from '../service/last-copies.ts'
 import type { TierHost, TierStart, TierThreadApi } from '../service/tier-worker.ts'
 import type { TierControlCalls, TierShardCalls } from '../shard/feature.ts'
+import { type FinalUpload, hasLastingStore, warnOfLacks } from '../shard/final-uploads.ts'
+import { DELETION_UPLOAD_MS_MAX, isUploading, UPLOAD_REST, uploadBeforeDeletion } from './deletion-uploads.ts'
 import { tierMetrics } from './metrics.ts'
 import { StoreDuties } from './store-duties.ts'
 import { TierDeletions } from './tier-deletions.ts'
+
+/**
+ * A stop uploads for this long if a partition has no other replica in sync. With the shards' last uploads, that stays
+ * within the 30 s that Kubernetes gives a pod by default.
+ */
+const LAST_COPY_UPLOAD_MS_MAX = 15_000
+/** Otherwise the next leader goes on with the uploads. It may be stopping too, so the node still makes a short try. */
+const REPLICATED_UPLOAD_MS_MAX = 5000
+/** A cluster that stops as a whole may no longer be able to describe itself. */
+const STATE_SAVING_MS_MAX = 2000
 
 const NO_TRAFFIC: TierTraffic = { uploaded: 0, downloaded: 0, cached: 0 }
 
@@ -39,7 +54,14 @@ export class NodeTier implements FeatureService {
       return this.#thread.use().transferring(port).connect(port)
     },
   }
+  readonly brokerCalls = [
+    atBroker(UPLOAD_REST, ({ topics, timeoutMs }) =>
+      this.#uploadRest(topics, Math.min(timeoutMs, DELETION_UPLOAD_MS_MAX)),
+    ),
+  ]
   readonly #host: ServiceHost
+  /** It is null until the node serves. */
+  #node: ServingNode | null = null
   /** It is null until `prepare`. */
   #image: MetadataImage | null = null
   /** These three stay null on a broker without a store. */
@@ -83,8 +105,46 @@ export class NodeTier implements FeatureService {
     return this.#deletions.open(deletedTopics)
   }
 
-  open({ directories, ownRoute }: ServingNode): void {
-    this.#duties?.open(directories.onlineIds[0]!, ownRoute)
+  open(node: ServingNode): void {
+    this.#node = node
+    this.#duties?.open(node.directories.onlineIds[0]!, node.ownRoute)
+  }
+
+  async beforeLeaving(): Promise<void> {
+    const { settings, log } = this.#host
+    if (this.#node === null || !hasLastingStore(settings)) return
+    const { image } = this.#node.plane
+    const partitions = tieredTopics(image).flatMap((name) => image.topics.byName(name)?.partitions ?? [])
+    const led = partitions.filter(({ leader }) => leader === settings['node.id'])
+    if (led.length > 0) {
+      const limitMs = led.some(({ isr }) => isr.length <= 1) ? LAST_COPY_UPLOAD_MS_MAX : REPLICATED_UPLOAD_MS_MAX
+      // A shard that hangs must not hold up the stop.
+      const uploads = await within(limitMs + STATE_SAVING_MS_MAX, this.#uploadRest(null, limitMs), {})
+      // A single node leads to the end, so its shards try once more, and say themselves what is left.
+      if (settings.cluster !== null) warnOfLacks(uploads ?? [], log)
+    }
+    await within(STATE_SAVING_MS_MAX, this.#duties!.saveState(), {}).catch((error) =>
+      log.warn({ err: error }, "the cluster's state is not saved at this stop, so the store has an earlier one"),
+    )
+  }
+
+  async beforeDeletion({ topics, timeoutMs, isAllowed }: TopicDeletion): Promise<string | null> {
+    const { settings, env } = this.#host
+    const isRestorable = hasLastingStore(settings) && settings['millrace.tier.delete.delay.ms'] > 0
+    if (this.#node === null || !isRestorable) return null
+    const { image } = this.#node.plane
+    const uploading = topics.filter((name) => isUploading(image, name) && isAllowed(name))
+    if (uploading.length === 0) return null
+    return uploadBeforeDeletion(
+      { topics: uploading, timeoutMs },
+      {
+        clock: env.clock,
+        image,
+        nodeId: settings['node.id'],
+        route: this.#node.ownRoute?.() ?? null,
+        uploadHere: (request) => this.#uploadRest(request.topics, request.timeoutMs),
+      },
+    )
   }
 
   close(): void {
@@ -131,6 +191,16 @@ export class NodeTier implements FeatureService {
     const call = ((method, ...args) => this.#relay(method, args)) as CallTier
     const run = await findLostRun(call, { folder, partition, topicId }, { from, to: Number.POSITIVE_INFINITY })
     return run === undefined ? null : lastCopyWarning(run)
+  }
+
+  /** A shard that ends meanwhile reports no partition. */
+  async #uploadRest(topics: readonly string[] | null, timeoutMs: number): Promise<FinalUpload[]> {
+    const upload = (shard: ShardHandle) =>
+      shard
+        .feature<TierShardCalls>('tier')
+        .uploadRest(topics, timeoutMs)
+        .catch(() => [])
+    return (await Promise.all(this.#host.shards().map(upload))).flat()
   }
 
   /** Resolves to null if the node has neither tiered topics nor a problem with its store. */

@@ -3,6 +3,7 @@
 //
 // Thread: control. The tier's thread does the work.
 
+import pLimit from 'p-limit'
 import { isTrue } from '../../../base/config/config-value.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import type { NodeRoute } from '../../../client/routing/node-link.ts'
@@ -26,6 +27,9 @@ export class StoreDuties {
   /** A timer that is left would keep the memory of a closed engine. */
   readonly #timers = new Map<string, NodeJS.Timeout>()
   #route: (() => NodeRoute | null) | null = null
+  readonly #saves = pLimit(1)
+  /** The node's objects in the store have this name. */
+  #name = ''
   #isClosed = false
 
   constructor(options: TierDeletionsOptions) {
@@ -40,6 +44,7 @@ export class StoreDuties {
   open(directoryId: string, route: (() => NodeRoute | null) | null): void {
     const { settings, image, relay, env } = this.#options
     const name = `node-${settings['node.id']}-${directoryId}`
+    this.#name = name
     const taskMs = Math.max(INTERVAL_MS_MIN, settings['remote.log.manager.task.interval.ms'])
     const intervalMs = Math.min(taskMs, HEARTBEAT_MS_MAX)
     this.#repeat(
@@ -57,11 +62,16 @@ export class StoreDuties {
     this.#repeat(
       "the cluster's state",
       (tookMs) => Math.max(taskMs, PAUSE_FACTOR * tookMs),
-      () => {
-        const way = this.#savesState ? route() : null
-        return way && relay('saveState', [name, way])
-      },
+      () => this.saveState(),
     )
+  }
+
+  /** Saves take turns, so that an older state never replaces a newer one. Another broker may have this duty. */
+  saveState(): Promise<unknown> {
+    return this.#saves(() => {
+      const route = this.#savesState ? this.#route?.() : null
+      return route && this.#options.relay('saveState', [this.#name, route])
+    })
   }
 
   close(): void {

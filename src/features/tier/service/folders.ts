@@ -11,6 +11,7 @@
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Random } from '../../../base/lib/env.ts'
 import { forEachLimited } from '../../../base/lib/limited.ts'
+import { DEFAULT_REPLICATION_FACTOR } from '../../../base/model/protocol-values.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
 import { withMergedStates } from '../../../services/transfer/travelling.ts'
 import { defaultFolder } from '../config/topic-tiering.ts'
@@ -29,9 +30,6 @@ const PARTITIONS_AT_ONCE = 8
 /** The two groups are the name and the id of the topic that created the folder. */
 const TOPIC_FOLDER_PATTERN = /^([\w.-]+)-([\w-]{22})$/
 const PARTITION_FOLDER_PATTERN = /^\d{1,6}\/$/
-
-/** CreateTopics takes the broker's default for this replication factor. */
-const DEFAULT_REPLICATION_FACTOR = -1
 
 /** The store has these facts about the topic in one folder. */
 export interface Folder extends Pick<Manifest, 'owner' | 'topic' | 'deletedAtMs'> {

@@ -8,6 +8,7 @@ import type { TierReport } from '../service/contract.ts'
 import { totalOf } from '../service/contract.ts'
 import type { ConnectTier } from '../service/tier-port.ts'
 import { tierPort } from '../service/tier-port.ts'
+import type { FinalUpload } from './final-uploads.ts'
 import { assembleTier } from './shard-tier.ts'
 import { tierPolicyOf } from './tier-policy.ts'
 
@@ -20,6 +21,8 @@ export interface TierControlCalls {
 export interface TierShardCalls {
   /** Sums up the shard's tiered partitions, for the metrics and for `millrace status`. */
   report(): TierReport
+  /** Uploads the rest of the partitions that the shard leads, of these topics or of all. */
+  uploadRest(topics: readonly string[] | null, timeoutMs: number): Promise<FinalUpload[]>
 }
 
 export const tierOnShard: ShardFeature = {
@@ -35,7 +38,13 @@ export const tierOnShard: ShardFeature = {
         host.addParts(built.parts)
       },
     )
-    const calls: TierShardCalls = { report: () => parts.built?.report() ?? totalOf([]) }
+    const calls: TierShardCalls = {
+      report: () => parts.built?.report() ?? totalOf([]),
+      async uploadRest(topics, timeoutMs) {
+        const chosen = topics && new Set(topics)
+        return parts.built?.replicas.uploadRest((topic) => chosen?.has(topic) ?? true, timeoutMs) ?? []
+      },
+    }
     return {
       calls,
       policyOf: (topic) =>

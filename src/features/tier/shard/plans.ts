@@ -63,10 +63,12 @@ export function uploadDueOffset(log: PartitionLog, wallMs: number, isDiskNearlyF
 /**
  * Returns the ranges for the next upload, whatever the copy lag. The first begins at `tierEndOffset`, which may lie
  * within a segment. They end at the last stable offset at the latest, so that all their records are committed and all
- * their transactions are decided. They also end before any damage.
+ * their transactions are decided. They also end before any damage. An urgent upload does not wait for an open
+ * transaction, and takes the part of a segment that lies before it.
  */
-export function uploadableRanges(log: PartitionLog, tierEndOffset: number): SealedRange[] {
-  const { segments, lastStableOffset, damage } = log
+export function uploadableRanges(log: PartitionLog, tierEndOffset: number, isUrgent = false): SealedRange[] {
+  const { segments, lastStableOffset, highWatermark, damage } = log
+  const cutOffset = isUrgent && lastStableOffset < highWatermark ? lastStableOffset : Number.POSITIVE_INFINITY
   const ranges: SealedRange[] = []
   let bytes = 0
 
@@ -74,14 +76,16 @@ export function uploadableRanges(log: PartitionLog, tierEndOffset: number): Seal
     if (ranges.length >= UPLOAD_SEGMENTS_MAX || bytes >= UPLOAD_BYTES_MAX) break
 
     const segment = segments[i]!
-    const endOffset = segments[i + 1]!.baseOffset
+    if (segment.baseOffset >= cutOffset) break
+    const segmentEndOffset = segments[i + 1]!.baseOffset
+    const endOffset = Math.min(segmentEndOffset, cutOffset)
     if (endOffset <= tierEndOffset || endOffset > lastStableOffset) continue
     if (damage?.segments.has(segment.baseOffset)) break
     const passesHole = endOffset > log.readableUpTo(tierEndOffset)
     if (passesHole) break
 
     const baseOffset = ranges.at(-1)?.endOffset ?? tierEndOffset
-    ranges.push({ segment, baseOffset, endOffset, segmentEndOffset: endOffset })
+    ranges.push({ segment, baseOffset, endOffset, segmentEndOffset })
     bytes += segment.appendedBytes
   }
   return ranges

@@ -2,6 +2,7 @@
 // evicted, so without this the records of a quiet partition might never reach the tier. A segment rolls when
 //
 // - `millrace.tier.roll.ms` has passed since a round first saw a batch in it, or
+// - a stop or a deletion waits for its records, or
 // - it has got no batch since the last round, and its newest record has passed `local.retention.ms`. Apache Kafka also
 //   rolls an idle segment for its local retention.
 //
@@ -34,7 +35,7 @@ export class SegmentRoller {
     this.#options = options
   }
 
-  rollIfDue(): void {
+  rollIfDue(urgentUpTo: number): void {
     const { clock, rollMs } = this.#options
     const { active, endOffset, config } = this.#log
     if (active.appendedBytes === 0 || !config.tiering.copies) return
@@ -49,7 +50,7 @@ export class SegmentRoller {
     const isExpired = isIdle && this.#hasPassedLocalRetention()
     this.#previousEndOffset = endOffset
 
-    if (isExpired || clock.nowMs() - this.#watchedSinceMs >= rollMs) this.#log.roll()
+    if (isExpired || active.baseOffset < urgentUpTo || clock.nowMs() - this.#watchedSinceMs >= rollMs) this.#log.roll()
   }
 
   #hasPassedLocalRetention(): boolean {

@@ -4,18 +4,23 @@
 
 import { cleanerSettings } from '../../../cluster/metadata/cleaner-settings.ts'
 import type { FeatureHost } from '../../../server/shard/shard-feature.ts'
+import type { ShardPart } from '../../../server/shard/shard-part.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { AbortedSearch } from '../../../storage/log/read/aborted-search.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
 import type { Tier } from '../../../storage/log/tier.ts'
 import type { RelayToTier } from '../service/contract.ts'
 import { type TierReport, totalOf } from '../service/contract.ts'
+import { hasLastingStore, warnOfLacks } from './final-uploads.ts'
 import { evictableBytesOf } from './plans.ts'
 import { TierCalls } from './tier-calls.ts'
 import { TierFiles } from './tier-files.ts'
 import { TierOffsets } from './tier-offsets.ts'
 import { TierReads } from './tier-reads.ts'
 import { Tiering } from './tiering.ts'
+
+/** The node has uploaded the bulk while it still served, so this is for what has arrived since. */
+const CLOSING_UPLOAD_MS_MAX = 5000
 
 export type ShardTier = ReturnType<typeof assembleTier>
 
@@ -79,5 +84,20 @@ export function assembleTier(host: FeatureHost, relayToTierThread: RelayToTier |
     findByTimestamp: (...search) => offsets.findByTimestamp(...search),
     fingerprintAt: (log, offset) => offsets.fingerprintAt(log, offset),
   }
-  return { tier, replicas, parts: [replicas, calls, reads], report }
+
+  /** The shard takes no more records, so what a single node uploads now is all that it has acknowledged. */
+  const close = async () => {
+    const uploads = hasLastingStore(settings) ? await replicas.uploadRest(() => true, CLOSING_UPLOAD_MS_MAX) : []
+    warnOfLacks(uploads, logger)
+    await replicas.close()
+  }
+  const rounds: ShardPart = {
+    run(nowMs) {
+      replicas.run(nowMs)
+      calls.run(nowMs)
+    },
+    nextDeadlineMs: () => Math.min(replicas.nextDeadlineMs(), calls.nextDeadlineMs()),
+    close,
+  }
+  return { tier, replicas, parts: [rounds, reads], report }
 }

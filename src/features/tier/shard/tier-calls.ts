@@ -1,7 +1,7 @@
 // Makes a shard's calls to the node's tier thread, which does all requests to the store
 // (features/tier/service/contract.ts).
 //
-// The store may take any time to respond, and neither a client's request nor a shutdown may wait for that. So each call
+// The store may take any time to respond, and neither a client's request nor a shutdown may wait for ever. So each call
 // rejects with `TierTimeout` at its deadline, or when the shard closes. The tier thread is not told: it finishes the
 // work, and its result is ignored.
 //

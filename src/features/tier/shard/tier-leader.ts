@@ -43,6 +43,8 @@ export class TierLeader {
    * makes the tier forget its producers, and resets this.
    */
   isRestoredFromBackup = false
+  /** The records before this offset wait for neither a roll nor the copy lag: see final-uploads.ts. */
+  urgentUpTo = 0
   readonly #log: PartitionLog
   readonly #view: TierView
   readonly #evictions: Evictions
@@ -138,6 +140,7 @@ export class TierLeader {
   /** Returns the ranges of the next upload that have reached the topic's copy lag. */
   #dueRanges(tierEndOffset: number): SealedRange[] {
     const { clock, storage } = this.#options
+    if (tierEndOffset < this.urgentUpTo) return uploadableRanges(this.#log, tierEndOffset, true)
     const dueOffset = uploadDueOffset(this.#log, clock.wallMs(), storage.isNearlyFull)
     return uploadableRanges(this.#log, tierEndOffset).filter(({ endOffset }) => endOffset <= dueOffset)
   }

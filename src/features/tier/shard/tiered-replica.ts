@@ -69,6 +69,14 @@ export class TieredReplica {
     this.#uploadLag = new UploadLag(log, options)
   }
 
+  get urgentUpTo(): number {
+    return this.#leader.urgentUpTo
+  }
+
+  set urgentUpTo(offset: number) {
+    this.#leader.urgentUpTo = offset
+  }
+
   // --- reports ------------------------------------------------------------------------------------------------------
 
   /** The replica's share of the shard's report. Only a leader reports bytes, so that a cluster counts them once. */
@@ -144,7 +152,7 @@ export class TieredReplica {
     // A round would restore from the tier what the mirror is truncating, or upload it again.
     if (log.policies.some((policy) => policy.truncatesCommitted)) return false
 
-    this.#roller.rollIfDue()
+    this.#roller.rollIfDue(this.urgentUpTo)
     if (!this.#needsStore()) return false
 
     this.#view.isStale = false
