@@ -71,6 +71,7 @@ export const SLOW_FILES = [
   'server/broker/runtime-limits.test.ts',
   'features/mirror/cluster.test.ts',
   'features/mirror/differences.test.ts',
+  'features/mirror/fences.test.ts',
   'features/mirror/groups.test.ts',
   'features/mirror/lifetime.test.ts',
   'features/mirror/producer-ids.test.ts',

@@ -6,6 +6,7 @@ import { batchOf } from '../../kit/batches.ts'
 import { deleteRecords, deleteTopic, produce } from '../../kit/client.ts'
 import { Cluster } from '../../kit/cluster.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
+import { freePort } from '../../kit/ports.ts'
 import { SmallCluster } from '../../kit/small-cluster.ts'
 import { partitionsBy } from '../../verify/lib/cluster-admin.ts'
 import { startSites, stopSites } from './sites.ts'
@@ -124,4 +125,29 @@ test('the balancer gives a new broker nothing until its file has the source', as
   await expect.poll(leaders, { timeout: 30_000 }).toEqual([1, 2])
   for (const partition of [0, 1]) await produce(east.client, 'orders', partition, batchOf(['a']))
   await expect.poll(() => run('consume orders --until-end')).toBe('exit 0\na\na')
+})
+
+test("a single node's topic gets the default replicas of a cluster, and a single node mirrors and fences a cluster", async ({
+  onTestFinished,
+}) => {
+  const port = await freePort()
+  const east = await SmallCluster.start({
+    'millrace.mirror.source.west.bootstrap.servers': `127.0.0.1:${port}`,
+    'default.replication.factor': 2,
+  })
+  onTestFinished(() => east.close())
+  const { west } = await startSites({
+    west: {
+      listeners: `PLAINTEXT://127.0.0.1:${port}`,
+      'millrace.mirror.source.east.bootstrap.servers': east.addressOf(1),
+    },
+  })
+  await east.create('orders', [1, 2, 3])
+  await west.create('logs', {}, ['a'])
+  await west.ok('mirror start east --topics orders')
+  expect(await millrace('mirror start west --topics logs', east.addressOf(1))).toContain('exit 0')
+  await expect.poll(async () => (await east.stateOf('logs')).isr).toMatch(/^\d,\d$/)
+
+  expect(await west.ok('mirror promote east')).toContain('fenced in east: orders')
+  expect((await millrace('produce orders', east.addressOf(1), { input: ['a\n'] })).join()).toContain('is fenced')
 })

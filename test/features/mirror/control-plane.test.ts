@@ -1,11 +1,13 @@
-// A controller that becomes active completes what an earlier release has left out for its mirrors.
+// The controller's part in mirrors: the replicas of a new topic, and what an earlier release has left out.
+
 import { expect, test } from 'vitest'
-import { isInSiteRange } from '../../../src/base/model/producer-ids.ts'
+import { hasJumped } from '../../../src/base/model/producer-ids.ts'
 import { decide } from '../../../src/cluster/controller/decide.ts'
 import { alterMirrors } from '../../../src/features/mirror/controller/mirrors.ts'
 import { MIRROR_RULES } from '../../../src/features/mirror/controller/rules.ts'
-import { NEW_LINK } from '../../../src/features/mirror/model/mirror.ts'
+import { NEVER_MIRRORED, NEW_LINK } from '../../../src/features/mirror/model/mirror.ts'
 import { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
+import { ClusterPlay } from '../../cluster/controller/cluster-play.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
 import { crc32c } from '../../cluster/raft/crc32c.ts'
 import { FakeDisk, fakeEnv } from '../../cluster/raft/fake-disk.ts'
@@ -32,7 +34,22 @@ test('a cluster whose mirror an earlier release has started moves to a site rang
 
   const second = await start(disk)
   const { nextProducerId } = second.image
-  expect(isInSiteRange(nextProducerId)).toBe(true)
+  expect(hasJumped(nextProducerId)).toBe(true)
   await second.close()
   expect((await start(disk)).image.nextProducerId).toBe(nextProducerId)
+})
+
+test.each([
+  ["the source's replicas", 2, -1, 2],
+  ['no more replicas than brokers', 5, -1, 3],
+  ['the replicas of its option', 3, 1, 1],
+])('a mirror topic gets %s, also while a broker is down', async (_, sourceReplicationFactor, option, replicas) => {
+  const play = new ClusterPlay().join(1, 2)
+  play.register(3)
+  const links = [{ ...NEW_LINK, name: 'east', version: 1, replicationFactor: option }]
+  const state = { ...NEVER_MIRRORED, version: 1, phase: 'mirroring', source: 'east' } as const
+  const topic = { name: 'orders', topicId: '', newId: uuid(1), partitionCount: 1, state, configs: [], leaderEpochs: [] }
+  const submit = async (type: never, command: never) => play.do(type, command).result
+  await decide({ submit } as never, alterMirrors, { links, topics: [{ ...topic, sourceReplicationFactor }] })
+  expect(play.partition().replicas).toHaveLength(replicas)
 })

@@ -30,12 +30,13 @@ async function startSecuredSites() {
     'sasl.mechanism': 'PLAIN',
     'sasl.jaas.config': `\${file:${loginFile}:sasl.jaas.config}`,
   }
-  const westBroker = await TestBroker.start({
+  const settings = {
     ...secured,
     'config.providers': 'file',
     'config.providers.file.class': 'org.apache.kafka.common.config.provider.FileConfigProvider',
     ...Object.fromEntries(Object.entries(source).map(([key, value]) => [`millrace.mirror.source.east.${key}`, value])),
-  })
+  }
+  const westBroker = await TestBroker.start(settings)
   onTestFinished(async () => void (await Promise.all([eastBroker.destroy(), westBroker.destroy(), authority.remove()])))
 
   const siteOf = (broker: TestBroker) => {
@@ -50,8 +51,8 @@ async function startSecuredSites() {
     return { broker, run, ok }
   }
   const east = siteOf(eastBroker)
-  await east.ok('topic create orders', 'topic create logs', 'acl add -p User:bob -o Read,DescribeConfigs -t *')
-  return { east, west: siteOf(westBroker), logInAs }
+  await east.ok('topic create orders', 'topic create logs', 'acl add -p User:bob -o Read,DescribeConfigs,Alter -t *')
+  return { east, west: { ...siteOf(westBroker), settings }, logInAs }
 }
 
 test('groups and configs that the mirror may not see make promote refuse, and failover names them', async () => {
@@ -69,7 +70,7 @@ test('groups and configs that the mirror may not see make promote refuse, and fa
   await east.ok('acl add -p User:bob -o DescribeConfigs --group workers')
   await east.ok('topic create _schemas', 'produce _schemas', 'acl add --deny -p User:bob -o Read -t _schemas')
   expect(await west.run('mirror promote east')).toMatch(/^exit 1.*schema ids cannot be checked/s)
-  await west.ok('mirror start east --ignore-schemas', 'mirror promote east')
+  await west.ok('mirror start east --ignore-schemas', 'mirror promote east --no-fence --no-acls')
   expect(await west.run('group describe billing')).toMatch(/orders +0 +1 /)
 })
 
@@ -84,7 +85,7 @@ test("a dry run gives the real run's verdict, and another topic's problem is in 
   )
 
   for (const flags of ['--dry-run', '--timeout 60']) {
-    const promote = (topic: string) => west.run(`mirror promote east --topics ${topic} ${flags}`)
+    const promote = (topic: string) => west.run(`mirror promote east --topics ${topic} --no-acls ${flags}`)
     expect(await promote('logs')).toMatch(/^exit 1\n.*nothing was promoted\n.*logs: DescribeConfigs has failed/)
     expect(await promote('paused')).toMatch(/^exit 1\n.*nothing was promoted\n.*paused: the source denies Read/)
     expect(await promote('orders')).toMatch(/^exit 0\norders is writable/)
@@ -156,5 +157,44 @@ test('a whole mirror is not promoted while the source hides a topic that matches
   await east.ok('acl add --deny -p User:bob -o All -t logs')
   await west.ok('mirror start east --topics .*')
   expect(await west.run('mirror promote east')).toMatch(/^exit 1.*1 topics of east match, and are hidden/s)
-  await west.ok('mirror promote east --topics orders')
+  await west.ok('mirror promote east --topics orders --no-acls')
+})
+
+test('promote names the right to fence and the ACLs that it lacks, and Alter on a topic allows no other change', async () => {
+  const { east, west } = await startSecuredSites()
+  await east.ok('acl add -p User:bob -o Describe --group * --cluster', 'acl add --deny -p User:bob -o Alter -t orders')
+  const aclGap = 'the ACLs of east do not follow'
+  expect(await west.run('mirror start east --topics orders')).toContain(aclGap)
+  expect(await west.run('mirror failover east --dry-run')).toContain(aclGap)
+  for (const flags of ['--dry-run', '--timeout 60']) {
+    expect(await west.run(`mirror promote east ${flags}`)).toMatch(
+      /^exit 1.*nothing was promoted.*needs Alter on the topics in east.*--no-fence.*ACLs of east.*--no-acls/s,
+    )
+  }
+
+  await east.ok('acl remove --deny -p User:bob -o Alter -t orders', 'produce orders')
+  await west.ok('mirror start east --acls', 'mirror promote east')
+  expect(await east.run('produce orders')).toMatch(/^exit 1.*orders is fenced/s)
+
+  await west.ok(
+    'mirror start east --topics logs',
+    'acl add -p User:alice -o Describe --cluster',
+    'acl add -p User:alice -o Alter -t *',
+  )
+  for (const command of ['pause', 'failover']) {
+    expect(await west.run(`mirror ${command} east --topics logs`, 'alice')).toMatch(/^exit 1.*CLUSTER_AUTHORIZATION/s)
+  }
+})
+
+test("a password that is renewed in the node's files is taken without a reload", async () => {
+  const { east, west, logInAs } = await startSecuredSites()
+  await east.ok('acl add -p User:bob -o Describe --group * --cluster')
+  await west.ok('mirror start east --topics orders')
+  logInAs('bob', 'expired')
+  await west.broker.restart(west.settings)
+  await expect.poll(() => west.run('mirror status')).toMatch(/^exit 1.*password/s)
+
+  logInAs('bob', PASSWORDS.bob)
+  await east.ok('produce orders')
+  await expect.poll(() => west.run('consume orders --until-end'), { timeout: 20_000 }).toBe('exit 0\na')
 })

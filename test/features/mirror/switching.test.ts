@@ -42,10 +42,13 @@ test("promote waits for the source's clients, and a group resumes although the s
     /exit 1.*nothing was promoted.*orders still gets records in east.*the group readers has members in east/,
   )
   await leave(east.client, 'readers', member.memberId)
-  expect(await west.ok('mirror promote east --dry-run')).toEqual(['orders is writable (dry run)'])
+  expect(await west.ok('mirror promote east --dry-run')).toEqual([
+    'orders is writable (dry run)',
+    'fenced in east: orders (dry run)',
+  ])
   await west.ok('mirror pause east')
   await east.write('orders', ['last'])
-  expect(await west.ok('mirror promote east')).toEqual(['orders is writable'])
+  expect(await west.ok('mirror promote east')).toEqual(['orders is writable', 'fenced in east: orders'])
   expect(await west.batches('orders')).toEqual(await east.batches('orders'))
   expect(await west.ok('consume orders --group readers --count 1')).toEqual(['c'])
   expect(await send(west, 'mine', 0)).toEqual([0, (await east.range('orders'))[1]])
@@ -87,9 +90,9 @@ test('a failover aborts open transactions, a reversal counts what it drops, and 
   await west.ok('mirror start east --topics orders.*')
   await west.untilRange('orders', 0, 3)
   await east.broker.stop()
-  expect(await west.ok('mirror failover east')).toEqual([
+  expect(await west.ok('mirror failover east --no-fence')).toEqual([
     expect.stringMatching(/^orders is writable; its last known lag: 0 records, \d+ seconds$/),
-    'orders-0: aborted the transaction of producer 0, from offset 1 on',
+    `orders-0: aborted the transaction of producer ${producer.producerId}, from offset 1 on`,
   ])
   const successor = await initProducer(west.client, 'checkout')
   expect(successor.producerId).not.toBe(producer.producerId)
@@ -133,7 +136,7 @@ test('a reversal brings back a value that compaction had replaced by a discarded
   )
   await west.ok('mirror start east --topics table')
   await west.untilRange('table', 0, 2)
-  await west.ok('mirror failover east')
+  await west.ok('mirror failover east --no-fence')
   await east.write('table', ...[1, 2].map(keyed))
   await expect.poll(() => east.ok('consume table --until-end')).not.toContain('0')
   await east.ok('mirror reverse west --discard')
@@ -175,7 +178,7 @@ test('tiered topics are mirrored from the tier and into one, and a reversal trun
   await west.start()
   await east.write('orders', ['c'])
   await evicted(west, 3)
-  await west.ok('mirror failover east')
+  await west.ok('mirror failover east --no-fence')
   await east.write('orders', ['lost'], ['too'])
   await evicted(east, 5)
   expect(await send(west, 'west', 0)).toEqual([0, 3])
@@ -203,7 +206,7 @@ test('schemas follow with their ids, the registry is read-only meanwhile, and it
   await west.ok('mirror start east --topics orders --schemas --from 2100-01-01T00:00Z')
   await expect.poll(() => call('west', '/schemas/ids/1')).toMatchObject({ schema: '"int"' })
   expect(await call('west', '/subjects/b/versions', 'long')).toMatchObject({ error_code: 42205 })
-  await west.ok('mirror failover east')
+  await west.ok('mirror failover east --no-fence')
   expect(await call('east', '/subjects/lost/versions', 'string')).toMatchObject({ id: 2 })
   expect(await call('west', '/subjects/b/versions', 'long')).toMatchObject({ id: 2 })
   await east.ok('mirror reverse west --discard')
@@ -252,7 +255,7 @@ test('resume, pause, start and reverse fail if they are overtaken after storing 
 
   const commandsByTopic = { a: 'resume east --topics a', b: 'pause east --topics b', c: 'start east' }
   for (const [topic, command] of Object.entries(commandsByTopic)) {
-    overtakeNextCommand('after', () => west.ok(`mirror failover east --topics ${topic}`))
+    overtakeNextCommand('after', () => west.ok(`mirror failover east --topics ${topic} --no-fence`))
     expect.soft((await west.run(`mirror ${command}`)).join()).toMatch(new RegExp(`^exit 1.*${topic} is writable, not`))
   }
 

@@ -35,6 +35,7 @@ import { startMirror } from './start.ts'
 import { mirrorStatus } from './status.ts'
 
 const SOURCE_HELP = "the source's name in millrace.mirror.source.<name>.*"
+const NO_FENCE_HELP = "leave the source's topics writable, as for a trial"
 const TOPICS_FILTER_HELP = 'only the topics that match this regular expression'
 
 /**
@@ -70,25 +71,27 @@ export function addMirrorCommands(parent: Command, terminal: Terminal): void {
 
   const resume = addOperation(mirror, terminal, {
     name: 'resume',
-    description: 'Copy again, and compare stopped partitions once more.',
+    description: 'Copy again, compare stopped partitions once more, and lift fences.',
     topicsHelp: TOPICS_FILTER_HELP,
     run: resumeMirror,
   })
   resume.option('--discard', 'empty the partitions that differ from the source, and copy them anew')
 
-  addOperation(mirror, terminal, {
+  const promote = addOperation(mirror, terminal, {
     name: 'promote',
-    description: "Copy the rest and make the topics writable. The source's clients must be stopped.",
+    description: "Fence the source, copy the rest, and make the topics writable. Stop the source's clients first.",
     topicsHelp: TOPICS_FILTER_HELP,
     run: promoteMirror,
   })
+  promote.option('--no-fence', NO_FENCE_HELP).option('--no-acls', "go on although the source's ACLs do not follow")
 
-  addOperation(mirror, terminal, {
+  const failover = addOperation(mirror, terminal, {
     name: 'failover',
     description: 'Make the topics writable now, without the source. Their lag is lost.',
     topicsHelp: TOPICS_FILTER_HELP,
     run: failOver,
   })
+  failover.option('--no-fence', NO_FENCE_HELP)
 
   const reverse = addOperation(mirror, terminal, {
     name: 'reverse',
@@ -150,7 +153,7 @@ function addStart(mirror: Command, terminal: Terminal): void {
     )
     .option(
       '--replication-factor <count>',
-      'the replicas of new mirror topics (default: default.replication.factor)',
+      "the replicas of new mirror topics (default: the source's, or this cluster's default in place of 1)",
       integerParser(1, REPLICATION_FACTOR_MAX),
     )
     .option('--skip-deleted', 'go on, and report it, if the source deletes records before they are copied')

@@ -56,6 +56,9 @@ export interface MirrorOptions extends RemoteOptions {
   /** This regular expression must match the whole name of a topic. */
   readonly topics?: string
   readonly discard?: boolean
+  /** These two are false after `--no-fence` and `--no-acls`. */
+  readonly fence?: boolean
+  readonly acls?: boolean
   /** Each wait of the command may take this many seconds. */
   readonly timeout: number
 }

@@ -11,6 +11,7 @@ import { someOf } from '../../../services/transfer/report.ts'
 import type { MirrorView } from '../admin/mirrors.ts'
 import { isReadOnly } from '../model/mirror.ts'
 import { namesOf } from '../service/local.ts'
+import { topicsWithDueFence } from '../service/source-fence.ts'
 import type { MirrorOperation } from './operation.ts'
 
 export async function removeMirror(operation: MirrorOperation): Promise<Result> {
@@ -20,7 +21,9 @@ export async function removeMirror(operation: MirrorOperation): Promise<Result> 
   requireNoReadOnlyTopics(operation, view)
 
   if (!options.dryRun) await removeLink(operation)
-  return { json: { source }, text: `removed the mirror ${source}` }
+  const unfencedNames = namesOf(topicsWithDueFence(view, source))
+  const warnings = unfencedNames.length > 0 ? [`these will not be fenced in ${source}: ${someOf(unfencedNames)}`] : []
+  return { json: { source }, text: `removed the mirror ${source}`, warnings }
 }
 
 async function removeLink(operation: MirrorOperation): Promise<void> {
@@ -42,6 +45,11 @@ async function removeLink(operation: MirrorOperation): Promise<void> {
 function requireNoReadOnlyTopics(operation: MirrorOperation, view: MirrorView): void {
   const readOnlyTopics = operation.selectTopics(view).filter(({ state }) => isReadOnly(state))
   if (readOnlyTopics.length === 0) return
+  if (readOnlyTopics.every(({ state }) => state.phase === 'fenced')) {
+    throw new InputError(
+      `these are fenced: ${someOf(namesOf(readOnlyTopics))}. Delete them, or lift the fence with resume`,
+    )
+  }
 
   throw new InputError(
     `these still mirror ${operation.source}: ${someOf(namesOf(readOnlyTopics))}. Keep them with promote or failover, or pause the mirror and delete them`,

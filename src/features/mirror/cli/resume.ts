@@ -1,7 +1,8 @@
 // Implements `millrace mirror resume`. commands.ts calls it on the command's main thread. What it does to a topic
 // depends on the topic's phase:
 // - A topic that is `paused` or `promoting` goes back to `mirroring`, so a resume also calls off a promotion.
-// - A topic that an interrupted `mirror reverse` has left `fenced` becomes writable again.
+// - A topic that another cluster's promotion or an interrupted `mirror reverse` has left `fenced` becomes writable.
+//   Beside topics that are mirrored, that takes `--topics`.
 // - Every topic forgets its findings. A finding is a difference from the source that a leader has noticed, and most
 //   findings stop their partition. The leader then compares again, and stops again if the difference is still there.
 //
@@ -29,7 +30,9 @@ export async function resumeMirror(operation: MirrorOperation): Promise<Result> 
   const { source, options } = operation
   const view = await operation.readView()
   const mirrorTopics = operation.selectTopics(view, FOLLOWING_PHASES)
-  const fencedTopics = operation.selectTopics(view, ['fenced'])
+  // The end of a pause must not lift the fences of other topics on the way.
+  const liftsFences = options.topics !== undefined || mirrorTopics.length === 0
+  const fencedTopics = liftsFences ? operation.selectTopics(view, ['fenced']) : []
   const resumedTopics = [...mirrorTopics, ...fencedTopics]
   // A mirror that has no topic yet can still be resumed, so that it follows new topics again.
   if (resumedTopics.length === 0 && operation.selectTopics(view).length > 0) {
@@ -88,7 +91,7 @@ async function storeResume(
     return { topics: topicChanges }
   })
 
-  // Lifting a fence undoes a reversal. This cluster is then not meant to follow the source, so the link stays as it is.
+  // A cluster whose fence is lifted is not meant to follow the source, so the link stays as it is.
   if (fencedNames.length > 0) return
 
   // The link changes last, so that a resume that loses to a promotion does not make the ended mirror follow again.

@@ -6,7 +6,7 @@
 // This cluster may have records that were never copied. They must go, because the promoted cluster has given their
 // offsets to other records. The steps are:
 // 1. Find the topics (reverse-topics.ts), and count what they would lose (reverse-plan.ts). A dry run ends there.
-// 2. Fence the topics, so that they take no more records, and count again.
+// 2. Fence the topics, unless the promoted cluster has done that, and count again.
 // 3. Move the offsets of groups back, store the new link, and have the leaders truncate.
 // 4. Wait until the topics copy from the promoted cluster.
 //
@@ -66,7 +66,10 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
   await fenceTopics(operation, reversals)
   const plan = await operation.withCluster((local) => planTruncation(local, reversals))
   if (plan.losses.length > 0 && !options.discard) {
-    await changePhase(operation, reversals, 'fenced', () => ({ phase: 'writable' }))
+    // A fence that the promoted cluster has set stays.
+    const fencedIds = new Set(view.topics.flatMap(({ topicId, state }) => (state.phase === 'fenced' ? topicId : [])))
+    const fencedNow = reversals.filter(({ localTopic }) => !fencedIds.has(localTopic.topicId))
+    await changePhase(operation, fencedNow, 'fenced', () => ({ phase: 'writable' }))
     return refusedResult(source, plan.losses)
   }
 
@@ -76,7 +79,10 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
     links: [reversedLink(operation, current, promotedCluster, forwardLinks)],
     forgottenTopics: deletedNamesToMirrorAgain(operation, current),
   }))
-  await changePhase(operation, reversals, 'fenced', (reversal) => truncatingState(reversal, plan, promotedCluster))
+  await changePhase(operation, reversals, 'fenced', (reversal) => ({
+    ...truncatingState(reversal, plan, promotedCluster),
+    source,
+  }))
 
   await operation.waitToLeavePhases(new Set(names), ['fenced', 'truncating'])
   const finalView = await waitUntilCopying(operation, names)

@@ -47,7 +47,7 @@ export function requireExpectedSource(view: MirrorView, source: string, sourceCl
     throw new InputError(`${source} is this cluster, or has the same cluster id ${view.clusterId}`)
   }
 
-  // A fenced topic is halfway through `mirror reverse`, which stores the id of its new source only in the next phase.
+  // A fenced topic gets the id of its new source only in the next phase of `mirror reverse`.
   const mirrorTopics = view.topics.filter(
     ({ state }) => state.source === source && isReadOnly(state) && state.phase !== 'fenced',
   )

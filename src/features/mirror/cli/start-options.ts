@@ -16,7 +16,6 @@ const NO_RATE_LIMIT = -1
 /** The parser of the command line derives these names from the flags. commands.ts has the help of each. */
 export interface StartOptions extends MirrorOptions {
   readonly groups?: string
-  readonly acls?: boolean
   readonly schemas?: boolean
   readonly ignoreSchemas?: boolean
   /** Topics that were promoted and then deleted here are mirrored again. */

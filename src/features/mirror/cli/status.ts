@@ -34,13 +34,15 @@ export async function mirrorStatus(client: Client, cluster: Cluster, source: str
   }
 }
 
-/** Returns the summary of a mirror in one line. Its count leaves out the topics that have become writable. */
+/** Returns the summary of a mirror in one line. Its count leaves out the topics that are writable or fenced. */
 export function mirrorLine(status: MirrorStatus): string {
   const { source, topics, stoppedCount, isFollowing, problems } = status
-  const readOnlyCount = topics.filter(({ state }) => state !== 'writable').length
+  const fencedCount = topics.filter(({ state }) => state === 'fenced').length
+  const readOnlyCount = topics.filter(({ state }) => state !== 'writable').length - fencedCount
 
   const clauses = [`mirror ${source}: ${readOnlyCount} topics`]
   if (readOnlyCount > 0) clauses.push(`lag ${lagText(status)}`)
+  if (fencedCount > 0) clauses.push(`${fencedCount} topics are fenced`)
   if (stoppedCount > 0) clauses.push(`${stoppedCount} partitions are stopped`)
   if (problems.length > 0) clauses.push('failing')
   if (!isFollowing) clauses.push('new topics do not follow')
@@ -59,8 +61,8 @@ function rowOf(status: MirrorTopicStatus): (string | number)[] {
   const { topic, state, isFailing, partitionCount, lagRecords, lagSeconds, stoppedCount } = status
   const shownState = isFailing ? 'failing' : state
 
-  // A writable topic copies nothing, so it has neither a lag nor stopped partitions.
-  if (state === 'writable') return [topic, shownState, partitionCount, '', '', '']
+  // A writable or fenced topic copies nothing, so it has neither a lag nor stopped partitions.
+  if (state === 'writable' || state === 'fenced') return [topic, shownState, partitionCount, '', '', '']
   return [topic, shownState, partitionCount, lagRecords ?? 'unknown', lagSeconds ?? 'unknown', stoppedCount]
 }
 

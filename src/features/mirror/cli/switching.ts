@@ -23,17 +23,17 @@ export const STOPPING_PHASES: readonly Phase[] = ['stopping', 'aborting']
  * repeated command waits for them.
  *
  * Throws if there are none, or if a selected topic is in the middle of `reverse` or `resume --discard`. Such a topic
- * may still have records that are to be dropped.
+ * may still have records that are to be dropped. A fenced topic stays fenced, and holds up no other.
  */
 export function selectTopicsToSwitch(operation: MirrorOperation, view: MirrorView): ViewedTopic[] {
-  const busyTopics = operation.selectTopics(view, ['fenced', 'truncating'])
+  const topics = operation.selectTopics(view, [...FOLLOWING_PHASES, ...STOPPING_PHASES])
+  const busyTopics = operation.selectTopics(view, topics.length > 0 ? ['truncating'] : ['fenced', 'truncating'])
   if (busyTopics.length > 0) {
     throw refusal(
       busyTopics.map(({ name, state }) => `${name} is ${state.phase}: see "Topic states" in docs/mirroring.md`),
     )
   }
 
-  const topics = operation.selectTopics(view, [...FOLLOWING_PHASES, ...STOPPING_PHASES])
   if (topics.length > 0) return topics
 
   const which = operation.options.topics === undefined ? 'all' : 'all that match'

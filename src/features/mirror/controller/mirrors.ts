@@ -6,6 +6,7 @@
 import { validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
+import { replicationFactorOfCopy } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
@@ -23,6 +24,7 @@ import type { TopicImage } from '../../../cluster/metadata/topics.ts'
 import {
   allMirrors,
   deletedTopicRecord,
+  dueFenceRecords,
   forgettingRecords,
   isDeletedTopic,
   linkOf,
@@ -105,7 +107,9 @@ function create(state: ControllerState, change: Change): Decided {
   const link = linkOf(state.image, change.state.source)
   if (!link?.isFollowing || isInternalTopic(change.name)) return STALE
   if (isDeletedTopic(state.image, { source: link.name, name: change.name })) return STALE
-  const topic = { ...change, topicId: change.newId, replicationFactor: link.replicationFactor, assignments: [] }
+  const ofOriginal = replicationFactorOfCopy(change.sourceReplicationFactor ?? 1, state.image.brokers.count)
+  const replicationFactor = link.replicationFactor > 0 ? link.replicationFactor : ofOriginal
+  const topic = { ...change, topicId: change.newId, replicationFactor, assignments: [] }
   const arrived = arrivalRecords(state, topic, null)
   if ('code' in arrived) return arrived
   const { records, result } = createTopics(state, { topics: [topic], validateOnly: false })
@@ -135,7 +139,10 @@ function alterTopic(state: ControllerState, change: Change): Decided {
   if ('code' in added) return added
   const arrived = arrivalRecords(state, change, topic.partitions.length)
   if ('code' in arrived) return arrived
+  // A topic that is truncated follows its source again, which must then stay as it is.
+  const isFenceDue = change.state.phase === 'truncating' ? false : change.fencesSource
   return [
+    ...(isFenceDue === undefined ? [] : dueFenceRecords(image, topicId, isFenceDue)),
     ...mirrorStateRecords(image, topicId, withAddedPartitions(before, change, topic.partitions.length)),
     ...forgettingRecords(image, deleted),
     ...configRecords(RESOURCE_TOPIC, name, new Map(), configs),

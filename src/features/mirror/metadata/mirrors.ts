@@ -26,7 +26,15 @@ const DELETED = new TypedState({
   value: TEXT,
 })
 
-export const MIRROR_STATES = [LINK, TOPIC, DELETED]
+/** The value is always `true`. A controller of the last release would refuse a topic's state with such a member. */
+const DUE_FENCE = new TypedState({
+  name: 'millrace.mirror.fence.<topicId>',
+  key: { topicId: WORD },
+  value: TEXT,
+  goesWithTopic: true,
+})
+
+export const MIRROR_STATES = [LINK, TOPIC, DELETED, DUE_FENCE]
 
 /** A value holds 32,767 bytes, and a character takes up to four. */
 const PIECE = /.{1,8000}/gsu
@@ -77,10 +85,23 @@ export function linkRecords(image: ImageView, link: MirrorLink): MetadataRecord[
   return recordsOf(image, LINK, { name: link.name }, link)
 }
 
-/** Returns the records that remove a link, and the names of its deleted topics. */
+/** Returns the records that remove a link, the names of its deleted topics, and the fences that are still due. */
 export function linkRemovalRecords(image: ImageView, name: string): MetadataRecord[] {
   const deleted = deletedTopics(image).filter(({ source }) => source === name)
-  return [...recordsOf(image, LINK, { name }, null), ...deleted.flatMap((topic) => forgettingRecords(image, topic))]
+  const topics = allMirrors(image).topics.filter(({ state }) => state.source === name)
+  return [
+    ...recordsOf(image, LINK, { name }, null),
+    ...deleted.flatMap((topic) => forgettingRecords(image, topic)),
+    ...topics.flatMap(({ topicId }) => dueFenceRecords(image, topicId, false)),
+  ]
+}
+
+export function dueFences(image: ImageView): string[] {
+  return DUE_FENCE.keys(image).map(({ topicId }) => topicId)
+}
+
+export function dueFenceRecords(image: ImageView, topicId: string, isDue: boolean): MetadataRecord[] {
+  return DUE_FENCE.changes(image, { topicId }, isDue ? 'true' : null)
 }
 
 export function deletedTopics(image: ImageView): DeletedTopic[] {

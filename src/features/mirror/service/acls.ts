@@ -11,10 +11,13 @@
 
 import { chunksOf } from '../../../base/lib/chunks.ts'
 import { isSameValue } from '../../../base/lib/same-value.ts'
-import { type Acl, formatAcl, Operation, ResourceType } from '../../../base/model/acl.ts'
+import { type Acl, CLUSTER_NAME, formatAcl, Operation, ResourceType } from '../../../base/model/acl.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { allAcls, exactFilter } from '../../../client/admin/acls.ts'
+import { deniedAmong } from '../../../client/admin/own-rights.ts'
 import { createAcls, deleteAcls } from '../../../client/apis.ts'
-import { type Client, throwIfError } from '../../../client/client.ts'
+import { type Client, hasCode, RefusedError, throwIfError } from '../../../client/client.ts'
+import { isTransient } from '../../../client/routing/retries.ts'
 import { NAMES_PER_REQUEST_MAX } from '../../../services/transfer/session.ts'
 import { changeMirrors } from '../admin/mirrors.ts'
 import { deletedTopicsOf, isReadOnly } from '../model/mirror.ts'
@@ -40,6 +43,27 @@ export async function copyAcls(context: PassContext, upcomingTopics: readonly st
     await applyPlan(context.local.client, plan)
   }
   return plan.unprotectedTopics
+}
+
+/** Resolves to a line if the mirror lacks `--acls` and the source has ACLs for the topics, and otherwise to null. */
+export async function findAclGap({ source, link }: PassContext, topics: readonly string[]): Promise<string | null> {
+  if (link.hasAcls || topics.length === 0) return null
+  const hasAcls = await source.callAnyBroker(async (broker) => {
+    // A denied request in each pass would fill the source's audit log.
+    if ((await deniedAmong(broker, Operation.Describe, ResourceType.Cluster, [CLUSTER_NAME])).size > 0) return true
+    return allAcls(broker).then(
+      (acls) => acls.some((acl) => isRelevantTo(acl, topics)),
+      (error) => {
+        if (hasCode(error, ErrorCode.SecurityDisabled)) return false
+        // ACLs that cannot be read may exist.
+        if (error instanceof RefusedError && !isTransient(error)) return true
+        throw error
+      },
+    )
+  })
+  return hasAcls
+    ? `the ACLs of ${link.name} do not follow: \`millrace mirror start ${link.name} --acls\` copies them`
+    : null
 }
 
 async function readFacts(context: PassContext, upcomingTopics: readonly string[]): Promise<AclFacts> {

@@ -2,6 +2,7 @@
 // the planned switch that makes mirror topics writable without losing anything.
 //
 // The work is done in passes. A pass reads the state of both clusters, and takes these steps in order:
+// 0. It sets and lifts the fences that are due in the source (source-fence.ts).
 // 1. It copies ACLs (acls.ts), and compares the schema registries (registry-comparer.ts).
 // 2. It creates mirrors of new topics, and updates the partitions and configs of the others (topics.ts).
 // 3. It reports schemas that this cluster lacks (schemas.ts).
@@ -12,16 +13,17 @@
 // Thread: the mirror's. The coordinator (coordinator.ts) has one `SourceSync` for each source, and calls `runPass` in a
 // loop.
 //
-// Invariant: a promotion goes on to the phase `stopping` only after a pass that began with all records copied, then
-// copied everything else for its topics, found their groups without members, and last found that the source
-// had taken no more records. In any other order, a late record or commit could be left behind.
+// Invariant: a promotion goes on to the phase `stopping` only after a pass that began with all records copied and any
+// due fence in force, then copied everything else for its topics, found their groups without members, and last found
+// that the source had taken no more records. In any other order, a late record or commit could be left behind.
 
 import pLimit from 'p-limit'
 import { isSameValue } from '../../../base/lib/same-value.ts'
 import { partitionsOf } from '../../../client/routing/metadata.ts'
+import { someOf } from '../../../services/transfer/report.ts'
 import { changeMirrors, type ViewedTopic } from '../admin/mirrors.ts'
-import { changeOf, isCopying, isReadOnly, type Pass, type Rehearsal } from '../model/mirror.ts'
-import { copyAcls } from './acls.ts'
+import { changeOf, isCopying, isReadOnly, type MirrorLink, type Pass, type Rehearsal } from '../model/mirror.ts'
+import { copyAcls, findAclGap } from './acls.ts'
 import { CopiedCommits } from './commits.ts'
 import { firstLineOf } from './error-line.ts'
 import { listLocalGroups } from './groups/local-groups.ts'
@@ -37,6 +39,7 @@ import { RegistryComparer, type RegistryDifferences } from './registry-comparer.
 import { ALL_TOPICS, Remarks, type RemarkTopics } from './remarks.ts'
 import { areSchemasMirrored, checkSchemas } from './schemas.ts'
 import type { SourceCluster } from './source.ts'
+import { followFences, rehearseFences, topicsWithDueFence, unfollowedLine } from './source-fence.ts'
 import { createMirrors, remarkOnDeletedNames, upcomingTopics, updateMirrors } from './topics.ts'
 
 /** A step that has thrown resolves to this. Its error is among the remarks of the pass. */
@@ -97,9 +100,11 @@ export class SourceSync {
       const promoting = copying.filter(({ state }) => state.phase === 'promoting')
       const isPromoting = promoting.length > 0
 
-      // A mirror that is wholly paused or promoted leaves its source alone.
-      const needsSource = link.isFollowing || copying.length > 0
       const remarks = new Remarks()
+      const fenceNotices = await this.#followFences(link, local, remarks)
+
+      // Otherwise a mirror that is wholly paused or promoted leaves its source alone.
+      const needsSource = link.isFollowing || copying.length > 0
       let examinedNames: readonly string[] = []
       if (needsSource) {
         const start = { link, local, remarks, decidesPromotion: isPromoting, isValidateOnly: false }
@@ -115,7 +120,7 @@ export class SourceSync {
         source: link.name,
         linkVersion: link.version,
         problems: remarks.lines(['failure', 'problem']),
-        notices: remarks.lines(['gap', 'notice']),
+        notices: [...fenceNotices, ...remarks.lines(['gap', 'notice'])],
         lastKnown: this.#lastKnown.remarks,
         checkedTopics: readOnlyNames.filter((name) => this.#lastKnown.isChecked(name)),
       }
@@ -150,8 +155,29 @@ export class SourceSync {
       const existing = topics.filter((topic) => existsInSource(topic, context.metadata))
       const groupFacts = await this.#runCopySteps(context, existing, [])
       await checkPausedTopicsAreReadable(context, existing)
-      return promotionVerdict(topics, context, groupFacts)
+      const fence = await rehearseFences(existing, context)
+      const aclGap = await findAclGap(context, namesOf(existing))
+      return { ...promotionVerdict(topics, context, groupFacts), safeguards: { fence, aclGap } }
     })
+  }
+
+  /**
+   * A fence that is not in force holds its promotion up. Any other trouble only informs, because the source of a
+   * failover may be gone for good, and this resolves to the lines about it.
+   */
+  async #followFences(link: MirrorLink, local: Local, remarks: Remarks): Promise<string[]> {
+    const topics = topicsWithDueFence(local.view, link.name)
+    if (topics.length === 0) return []
+    try {
+      const context = await this.#beginPass({ link, local, remarks, decidesPromotion: false, isValidateOnly: false })
+      const names = await followFences(topics, context)
+      if (names.length > 0) remarks.add('failure', names, `the fence is not yet in force: ${someOf(names)}`)
+      return []
+    } catch (error) {
+      const promoting = topics.filter(({ state }) => state.phase === 'promoting')
+      if (promoting.length > 0) remarks.addError(namesOf(promoting), 'the source is not fenced', error)
+      return [unfollowedLine(topics, link.name, error)]
+    }
   }
 
   /** Connects to the source if necessary, and reads its metadata. */
@@ -187,6 +213,10 @@ export class SourceSync {
       for (const line of unwritableDeadLetterLines(topicNames, context, groupFacts)) {
         remarks.add('notice', topicNames, line)
       }
+
+      // `promote` refuses this gap by itself, unless the operator has accepted it.
+      const aclGap = await awaitStep(findAclGap(context, topicNames), remarks, 'ACLs are not compared')
+      if (typeof aclGap === 'string') remarks.add('notice', topicNames, aclGap)
 
       if (promoting.length > 0) await decidePromotion(promoting, context, groupFacts)
       return groupFacts.examinedTopics
@@ -320,8 +350,12 @@ async function decidePromotion(
     if (!isReady) return
   }
 
-  const phase = isCalledOff ? 'mirroring' : 'stopping'
-  const changes = topics.map((topic) => changeOf(topic, { phase }))
+  // The fences of a promotion that is called off stay due, so that the next pass lifts them.
+  const changes = topics.map((topic) =>
+    isCalledOff
+      ? changeOf(topic, { phase: 'mirroring' })
+      : changeOf(topic, { phase: 'stopping' }, { fencesSource: false }),
+  )
   const { errors } = await changeMirrors(local.cluster, { topics: changes })
   for (const line of errors) remarks.add('failure', namesOf(topics), line)
 }

@@ -9,6 +9,7 @@
 // `deletedNamesLine`.
 
 import { partitionsOf } from '../../../client/routing/metadata.ts'
+import { replicationFactorOf } from '../../../services/transfer/configs.ts'
 import { someOf } from '../../../services/transfer/report.ts'
 import { followTravellingStates } from '../../../services/transfer/travelling.ts'
 import { changeMirrors, type ViewedTopic } from '../admin/mirrors.ts'
@@ -91,7 +92,7 @@ export async function createMirrors(
 
   const changes: TopicChange[] = []
   for (const [name, { partitionCount, states }] of await extentsOf(context, [...configsByTopic.keys()])) {
-    const sourceTopicId = metadata.topics.get(name)!.topicId
+    const { topicId: sourceTopicId, partitions } = metadata.topics.get(name)!
     changes.push({
       name,
       topicId: NEW_TOPIC_ID,
@@ -100,6 +101,7 @@ export async function createMirrors(
       state: newState(link, name, sourceTopicId),
       configs: initialConfigs(configsByTopic.get(name)!),
       leaderEpochs: [],
+      sourceReplicationFactor: replicationFactorOf(partitions),
     })
   }
   await submitChanges(context, changes)

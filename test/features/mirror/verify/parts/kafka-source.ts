@@ -140,7 +140,7 @@ export async function mirrorKafka(
   await moreTransactions(20)
   await stop('produce', producer)
 
-  const promotion = retry(() => command('promote', 'kafka'), 60_000)
+  const promotion = retry(() => command('promote', 'kafka', '--no-fence'), 60_000)
   await until(
     async () =>
       (await mirror.withClient(1, (client) => queryMirrors(client, 'stored'))).topics.every(
