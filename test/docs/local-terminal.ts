@@ -12,6 +12,8 @@ const DISTANCES: Readonly<Record<string, number>> = { 9092: 0, 9644: 10, 8081: 1
 /** These parts of an output differ from run to run, and are compared by their placeholders. */
 const VOLATILE: readonly (readonly [pattern: RegExp, placeholder: string])[] = [
   [/(?<![\w-])[\w-]{22}(?![\w-])/g, '<id>'],
+  // Each cluster has a random range of producer ids.
+  [/(?<=(?:Ongoing|\dZ) +)\d{13,15}\b/g, '<producer>'],
   [/\d{4}-\d\d-\d\dT[\d:.]+Z/g, '<time>'],
   [/(127\.0\.0\.1:)\d+/g, '$1<port>'],
   [/\b1\d{12}\b/g, '<time>'],

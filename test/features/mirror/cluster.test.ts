@@ -127,7 +127,7 @@ test('the balancer gives a new broker nothing until its file has the source', as
   await expect.poll(() => run('consume orders --until-end')).toBe('exit 0\na\na')
 })
 
-test("a single node's topic gets the default replicas of a cluster, and a single node mirrors and fences a cluster", async ({
+test("a cluster gives a single node's topic its default replicas, and is fenced by that node", async ({
   onTestFinished,
 }) => {
   const port = await freePort()

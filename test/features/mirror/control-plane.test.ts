@@ -1,11 +1,13 @@
 // The controller's part in mirrors: the replicas of a new topic, and what an earlier release has left out.
 
 import { expect, test } from 'vitest'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { hasJumped } from '../../../src/base/model/producer-ids.ts'
 import { decide } from '../../../src/cluster/controller/decide.ts'
+import { CONTROLLER_CANNOT_FENCE, changeMirrors } from '../../../src/features/mirror/admin/mirrors.ts'
 import { alterMirrors } from '../../../src/features/mirror/controller/mirrors.ts'
 import { MIRROR_RULES } from '../../../src/features/mirror/controller/rules.ts'
-import { NEVER_MIRRORED, NEW_LINK } from '../../../src/features/mirror/model/mirror.ts'
+import { MALFORMED_CHANGES, NEVER_MIRRORED, NEW_LINK } from '../../../src/features/mirror/model/mirror.ts'
 import { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
 import { ClusterPlay } from '../../cluster/controller/cluster-play.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
@@ -52,4 +54,19 @@ test.each([
   const submit = async (type: never, command: never) => play.do(type, command).result
   await decide({ submit } as never, alterMirrors, { links, topics: [{ ...topic, sourceReplicationFactor }] })
   expect(play.partition().replicas).toHaveLength(replicas)
+})
+
+test('a controller that lacks the newer members gets a change without them, unless it would drop a fence', async () => {
+  const request = async (_: unknown, { mirrorChanges }: { mirrorChanges: Buffer }) => {
+    const isKnown = !/fencesSource|sourceReplicationFactor/.test(`${mirrorChanges}`)
+    const refusal = { errorCode: ErrorCode.InvalidRequest, errorMessage: MALFORMED_CHANGES }
+    return { responses: [isKnown ? { errorCode: ErrorCode.None } : refusal] }
+  }
+  const cluster = { callController: (send: (broker: unknown) => unknown) => send({ request }) } as never
+  const topic = { name: 'orders', topicId: '', partitionCount: 1, state: NEVER_MIRRORED, configs: [], leaderEpochs: [] }
+  const errorsOf = async (more: object) => (await changeMirrors(cluster, { topics: [{ ...topic, ...more }] })).errors
+
+  expect(await errorsOf({ sourceReplicationFactor: 3 })).toEqual([])
+  expect(await errorsOf({ fencesSource: false })).toEqual([])
+  expect(await errorsOf({ fencesSource: true })).toEqual([CONTROLLER_CANNOT_FENCE])
 })

@@ -32,7 +32,7 @@ function beforeNextChange(action: () => Promise<unknown>): void {
   })
 }
 
-test('after a promotion the source refuses producers, also after a restart, until its operator lifts the fence', async () => {
+test('a promoted source refuses producers, also after a restart, until its operator lifts the fence', async () => {
   const { east, west } = await mirroredSites()
   await west.ok('mirror promote east --dry-run')
   expect(await send(east)).toBe(None)

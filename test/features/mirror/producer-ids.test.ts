@@ -41,7 +41,7 @@ async function send({ client }: Site, value: string, producerId: number, baseSeq
   return errorCode === ErrorCode.None ? baseOffset : errorName(errorCode)
 }
 
-test('each site of a chain has ids of its own from its first one on, also after a restart and after a reversal', async () => {
+test('each site of a chain has ids of its own from the first one on, also after a restart and a reversal', async () => {
   const { east, west, north } = await startSites({ east: {}, west: {}, north: {} })
   const firstIds = await Promise.all([east, west, north].map(newProducerId))
   expect(new Set(firstIds.filter(isInSiteRange)).size).toBe(3)

@@ -160,7 +160,7 @@ test('a whole mirror is not promoted while the source hides a topic that matches
   await west.ok('mirror promote east --topics orders --no-acls')
 })
 
-test('promote names the right to fence and the ACLs that it lacks, and Alter on a topic allows no other change', async () => {
+test('promote names the right and the ACLs that it lacks, and Alter on a topic allows only a fence', async () => {
   const { east, west } = await startSecuredSites()
   await east.ok('acl add -p User:bob -o Describe --group * --cluster', 'acl add --deny -p User:bob -o Alter -t orders')
   const aclGap = 'the ACLs of east do not follow'

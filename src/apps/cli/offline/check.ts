@@ -314,8 +314,11 @@ class DirectoryCheck {
     for (const { path, topicId, sinceMs } of await listStrays(this.#disk, this.#directory)) {
       const hasDay = sinceMs !== null && sinceMs !== NEVER_MS
       const detail = hasDay
-        ? `its replica has left this directory: it is kept until ${new Date(sinceMs + STRAYS_KEPT_MS).toISOString()}, and for as long as the tier lacks its records`
-        : `metadata does not have it here, and its topic id is ${topicId}: it stays until you remove it, or its topic is deleted`
+        ? 'its replica has left this directory: ' +
+          `it is kept until ${new Date(sinceMs + STRAYS_KEPT_MS).toISOString()}` +
+          ', and for as long as the tier lacks its records'
+        : `metadata does not have it here, and its topic id is ${topicId}: ` +
+          'it stays until you remove it, or its topic is deleted'
       this.#report({ log: path.slice(this.#directory.length + 1), verdict: 'stray', detail })
     }
     for (const name of await this.#disk.list(this.#directory)) {

@@ -150,6 +150,6 @@ async function changeSource(topics: readonly TopicChange[], { source, link }: Si
   const { errors, isStale } = await changeMirrors({ callController: (send) => source.callAnyBroker(send) }, { topics })
   if (errors.length === 0) return { isStale }
   if (!errors[0]!.includes('CLUSTER_AUTHORIZATION_FAILED')) throw new Error(errors[0])
-  const message = `the mirror's user needs Alter on the topics in ${link.name}, or Alter on that cluster until it is upgraded`
+  const message = `the mirror's user needs Alter on the topics in ${link.name}, or on an older cluster as a whole`
   throw Object.assign(new RefusedError(ErrorCode.ClusterAuthorizationFailed, null), { message })
 }

@@ -111,4 +111,6 @@ await verify('upgrade', {}, async (_, report) => {
   const orders = ordersIn(await linesOf('consume orders --group slow --until-end')).join(' | ')
   check(orders === `${numbers(0, 6)}`, `the lagging group reads each key in order: ${orders}`)
   await operator.succeeds('the mirror is promoted', 'mirror promote east')
+  const late = await millrace('produce imports', east, { input: ['late\n'] })
+  check(late.join().includes('POLICY_VIOLATION'), 'the source, which runs the last release, is fenced')
 })
