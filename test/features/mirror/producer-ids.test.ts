@@ -1,6 +1,6 @@
 // Producers of two sites meet after a failover, and none of their records is lost or doubled.
 import { spawn } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
@@ -163,6 +163,12 @@ test('a consumer that brings a leader epoch of the source goes on where the copy
 
 test("a transactional id gives up its old producer id, and the other site's producer is refused", async () => {
   const { east, west } = await startSites({ east: {}, west: {} })
+  // After this mark, both sites hand out the same low ids, as clusters do that have counted from 0.
+  for (const site of [east, west]) {
+    await site.broker.stop()
+    writeFileSync(join(site.broker.directory, 'millrace.producer-ids'), '1\n')
+    await site.start()
+  }
   const survivor = await initProducer(east.client, 'checkout')
   expect(await initProducer(west.client, 'checkout')).toEqual(survivor)
   await east.create('orders', {})

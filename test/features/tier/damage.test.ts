@@ -126,7 +126,7 @@ test('the tier serves the records that the disk has lost', async () => {
 
 test('a node without the directory of a partition loses only what the tier lacks', async () => {
   const node = await startUploaded()
-  await node.broker.stop()
+  await node.stopWithoutUpload()
   rmSync(`${node.broker.directory}/events-0`, { recursive: true })
   await node.crash()
   await node.untilStatus('events-0 on node 1 lacks offsets 400 to 449, no other replica')

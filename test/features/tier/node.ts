@@ -1,3 +1,4 @@
+import { renameSync } from 'node:fs'
 import { expect, onTestFinished } from 'vitest'
 import { readHeartbeats } from '../../../src/features/tier/service/cluster/heartbeats.ts'
 import { SavedStates } from '../../../src/features/tier/service/cluster/saved-states.ts'
@@ -62,6 +63,12 @@ export async function start(given: NodeSettings = {}, configs: Record<string, st
     untilStatus: (text: string) => until(async () => (await node.command('status')).includes(text), 30_000, text),
     kcat: (...flags: string[]) =>
       runToEnd(['kcat', '-b', `127.0.0.1:${broker.port}`, '-t', 'events', '-p', '0', '-Ceq', ...flags]),
+    /** The store is away during this stop, so it does not get the rest. */
+    async stopWithoutUpload() {
+      renameSync(directory, `${directory}.away`)
+      await broker.stop()
+      renameSync(`${directory}.away`, directory)
+    },
     async crash(changed: NodeSettings = {}) {
       await broker.crash()
       await broker.start({ ...settings, ...changed })

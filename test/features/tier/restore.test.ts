@@ -11,21 +11,21 @@ import { until } from '../../kit/until.ts'
 
 import { scratch, start, startFilled } from './node.ts'
 
-/** The backup has 150 records, and the tier 400. */
+/** The backup has 200 records, and the tier 400. */
 async function restoreBackup(changed: NodeSettings = {}) {
   const node = await start()
   const backup = scratch()
   const copy = async (from: string, to: string, given: NodeSettings) => {
-    await node.broker.stop()
+    await node.stopWithoutUpload()
     rmSync(to, { recursive: true })
     cpSync(from, to, { recursive: true })
     await node.broker.start({ ...node.settings, ...given })
     node.client = await node.broker.connect()
   }
-  await fill(node.client, 0, 150)
+  await fill(node.client, 0, 200)
   await untilEvicted(node.client, 100)
   await copy(node.broker.directory, backup, {})
-  await fill(node.client, 150, 450)
+  await fill(node.client, 200, 450)
   await untilEvicted(node.client, 400)
   await copy(backup, node.broker.directory, changed)
   return node
@@ -41,8 +41,8 @@ test('a deleted topic is restored, deleted again, and removed', async () => {
   await deleteTopic(node.client, 'events')
   await until(async () => (await listed()).deletedAt !== null)
   await until(async () => (await node.restore('--topic events')).includes('restored events: 2 partitions'))
-  await untilEvicted(node.client, 400)
-  expect(await read(node.client)).toEqual(numbers(0, 400))
+  await untilEvicted(node.client, 450)
+  expect(await read(node.client)).toEqual(numbers(0, 450))
   await deleteTopic(node.client, 'events')
   await until(async () => (await tier(`remove --folder ${folder}`)).includes('exit 0'))
   expect([await node.runs(), await listed()]).toEqual([0, undefined])
@@ -87,7 +87,7 @@ test("a node from an old backup goes on at the tier's end, and forgets producers
 })
 
 test.each([
-  [50, "lacks this log's batch at offset 199"],
+  [50, "lacks this log's batch at offset 249"],
   [400, 'has another record than this log at offset 399'],
 ])(
   'a node from an old backup that takes %i records before it sees the store loses neither side',
@@ -96,7 +96,9 @@ test.each([
     await fill(node.client, 1000, 1000 + count, 8)
     await node.crash()
     await node.untilStatus(message)
-    expect(await read(node.client)).toEqual([...numbers(0, 150), ...numbers(1000, 1000 + count)])
+    expect(await read(node.client)).toEqual([...numbers(0, 200), ...numbers(1000, 1000 + count)])
+    expect(await node.command('topic delete events')).toMatch(/^exit 1.*could not be restored/s)
+    await node.command('config set --topic events remote.log.copy.disable=true local.retention.bytes=-2')
     await deleteTopic(node.client, 'events')
     await until(async () => (await node.restore('--topic events')).includes('restored events'))
     await untilEvicted(node.client, 400)
@@ -112,8 +114,8 @@ test('a cluster leaves the folders of unknown topics alone, and two with one nam
   const node = await start(first.settings, null)
   expect(await node.restore('--topic events')).toMatch(/exit 1.*--folder/s)
   expect(await node.restore(`--folder ${folder}`)).toContain('restored events')
-  await untilEvicted(node.client, 400)
-  expect([await node.runs(), await read(node.client)]).toEqual([8, numbers(0, 400)])
+  await untilEvicted(node.client, 450)
+  expect([await node.runs(), await read(node.client)]).toEqual([10, numbers(0, 450)])
 })
 
 test("a restore refuses a store that is not the broker's", async () => {
@@ -172,8 +174,8 @@ test('a restored topic keeps the retention that it inherited, suits config tools
   for (const partition of [0, 1])
     await until(async () => (await fetch(node.client, 'clock', partition, 0)).errorCode !== 0)
   expect(await node.command('status')).toMatch(/^exit 0.*paused since a restore in events/s)
-  expect(await node.resume('--all')).toMatch(/^exit 1\nretention would delete offsets 0 to 399 of events-0/)
-  expect(await read(node.client)).toEqual(numbers(0, 400))
+  expect(await node.resume('--all')).toMatch(/^exit 1\nretention would delete offsets 0 to 449 of events-0/)
+  expect(await read(node.client)).toEqual(numbers(0, 450))
   expect(await node.resume('--topic events --yes')).toMatch(/^exit 0/)
   await until(async () => (await node.runs()) === 0)
 })

@@ -99,7 +99,7 @@ test('a group that had read beyond the tier resumes at its end, and --state choo
   const first = await startFilled()
   expect(await first.command('group reset-offsets readers --topic events:0 --to-offset 430')).toMatch(/^exit 0/)
   await first.untilSaved()
-  await first.broker.stop()
+  await first.stopWithoutUpload()
   const { name } = (await new SavedStates(storeOf(first.settings)).list()).states[0]!
   await (await startFilled(first.settings)).untilSaved()
   const node = await start(first.settings, null)
@@ -113,7 +113,7 @@ test('the state names a folder that has vanished', async () => {
   await node.untilSaved()
   await node.broker.stop()
   rmSync(`${node.directory}/${await node.folder()}`, { recursive: true })
-  expect(await node.offline('tier verify')).toMatch(/^exit 1.*events-0: records at offsets 0 to 399 are lost/s)
+  expect(await node.offline('tier verify')).toMatch(/^exit 1.*events-0: records at offsets 0 to 449 are lost/s)
 })
 
 test('the last state with the schemas stays when their topic is deleted', async () => {

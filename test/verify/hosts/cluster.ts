@@ -135,8 +135,12 @@ export async function tiering(hosts: Hosts): Promise<void> {
     async () => assert.match((await client.attempt('millrace status')).stdout, /A log and its tier differ/),
     TIMEOUT_MS,
   )
-  await client.type('millrace topic delete orders')
+  await client.type(
+    'millrace config set --topic orders remote.log.copy.disable=true local.retention.ms=-2 local.retention.bytes=-2',
+    'millrace topic delete orders',
+  )
   await retry(() => nodes[0]!.shell('millrace tier restore server.properties --topic orders'), TIMEOUT_MS)
+  await client.type('millrace config set --topic orders remote.log.copy.disable=false local.retention.ms=1')
   await produceAndEvict(4)
   await hosts.checkRecords('a cluster from an old backup reports its tier, and restores the whole topic', lines)
 }
