@@ -51,5 +51,5 @@ test('promote refuses until the schemas follow, and until this cluster can valid
 
   await west.broker.stop()
   await west.start((await newRegistry()).settings)
-  expect(await promote()).toBe('exit 0,_schemas is writable,orders is writable')
+  expect(await promote()).toBe('exit 0,_schemas is writable,orders is writable,fenced in east: _schemas, orders')
 })
