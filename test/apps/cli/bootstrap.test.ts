@@ -47,16 +47,14 @@ function withProfile(text: string) {
   return { brokers, warnings }
 }
 
-test.each([
-  'bootstrap.server',
-  'Bootstrap.Servers',
-  'BOOTSTRAP_SERVERS',
-  'spring.kafka.bootstrap-servers',
-])('the misspelt key %s is reported, and the default broker is not used', (key) => {
-  expect(() => withProfile(`acks=all\n${key}=a:1\n`)).toThrow(
-    `:2: "${key}" is not a known setting; did you mean bootstrap.servers?`,
-  )
-})
+test.each(['bootstrap.server', 'Bootstrap.Servers', 'BOOTSTRAP_SERVERS', 'spring.kafka.bootstrap-servers'])(
+  'the misspelt key %s is reported, and the default broker is not used',
+  (key) => {
+    expect(() => withProfile(`acks=all\n${key}=a:1\n`)).toThrow(
+      `:2: "${key}" is not a known setting; did you mean bootstrap.servers?`,
+    )
+  },
+)
 
 test('a profile without brokers, or with an ignored key, gets a warning', () => {
   expect(withProfile('client.id=me\n').warnings).toEqual(['FILE has no bootstrap.servers: using 127.0.0.1:9092'])

@@ -5,6 +5,7 @@ import { HARMLESS_SETTINGS } from '../../../src/base/config/harmless-settings.ts
 import { KAFKA_KEYS } from '../../../src/base/config/kafka-keys.ts'
 import { PROTECTIVE_SETTINGS } from '../../../src/base/config/protective-settings.ts'
 import { validateTopicConfigs } from '../../../src/base/config/topic-configs.ts'
+import { pinnedConfigs } from '../../../src/features/tier/config/inherited-configs.ts'
 import { TIER_TOPIC_CONFIGS } from '../../../src/features/tier/config/topic-configs.ts'
 import { TIERED } from '../../../src/features/tier/config/topic-tiering.ts'
 import { tierPolicyOf } from '../../../src/features/tier/shard/tier-policy.ts'
@@ -41,4 +42,10 @@ test("the policy of a tiered topic reads each of the tier's configs", () => {
     tierPolicyOf({ get, keys: () => [TIERED] } as unknown as ReadonlyMap<string, string>, () => undefined, true)
   }
   expect(TIER_TOPIC_CONFIGS.filter(({ name }) => !read.has(name))).toEqual([])
+})
+
+test('a restored topic keeps a minimum ISR that its old brokers had set, but not the lack of one', () => {
+  const newBroker = (name: string) => ({ 'min.insync.replicas': '2' })[name]
+  expect(pinnedConfigs({}, {}, [newBroker])).toEqual({})
+  expect(pinnedConfigs({}, { 'min.insync.replicas': '3' }, [newBroker])).toEqual({ 'min.insync.replicas': '3' })
 })

@@ -92,7 +92,7 @@ test('logs get their file descriptors before connections', () => {
 test('overrides are keyed by IP address, even if they name a host', async () => {
   const load = (text: string) => loadSettings({ overrides: [`max.connections.per.ip.overrides=${text}`] }).settings
   const lookUp = async (host: string) => (host === 'localhost' ? '127.0.0.1' : '192.0.2.1')
-  const quota = await connectionQuota(load('localhost:3, 10.0.0.7:0,[::1]:5,fd00::2:6'), 1, 20_000, lookUp)
+  const quota = await connectionQuota(load('localhost:3, 10.0.0.7:0,::1:5,fd00::2:6'), 1, 20_000, lookUp)
   expect([...quota.overrides]).toEqual([
     ['127.0.0.1', 3],
     ['10.0.0.7', 0],

@@ -69,8 +69,6 @@ export function securitySettings({ configDir }: NodePlan): Setting[] {
 
 /** All nodes of a cluster get the same `stateSecret`. */
 export function serverProperties(node: NodePlan, nodes: readonly NodePlan[], stateSecret: string): string {
-  const replicas = Math.min(nodes.length, 3)
-  const minInSync = replicas < 3 ? 1 : 2
   return formatProperties([
     ...ownSettings(node),
     ['log.dirs', node.logDir],
@@ -84,13 +82,6 @@ export function serverProperties(node: NodePlan, nodes: readonly NodePlan[], sta
       ),
     ],
     ['controller.quorum.auto.join.enable', 'true'],
-    ['default.replication.factor', `${replicas}`],
-    ['min.insync.replicas', `${minInSync}`],
-    ['offsets.topic.replication.factor', `${replicas}`],
-    ['transaction.state.log.replication.factor', `${replicas}`],
-    ['transaction.state.log.min.isr', `${minInSync}`],
-    ['share.coordinator.state.topic.replication.factor', `${replicas}`],
-    ['share.coordinator.state.topic.min.isr', `${minInSync}`],
     '',
     '# CLIENTS takes SCRAM logins. INTERNAL and CONTROLLER take certificates of the authority.',
     ...securitySettings(node),

@@ -1,5 +1,6 @@
 // Carries the configs that a topic takes from its broker over to a cluster with other defaults. Pure.
 import { type BrokerSettingLookup, effectiveTopicConfig, topicConfigs } from '../../../base/config/topic-configs.ts'
+import { MIN_INSYNC_REPLICAS } from '../../../base/model/protocol-values.ts'
 import { AS_TOTAL, validateTiering } from './topic-tiering.ts'
 
 type Configs = Readonly<Record<string, string>>
@@ -20,6 +21,8 @@ export function inheritedConfigs(own: ReadonlyMap<string, string> | undefined, s
 export function pinnedConfigs(own: Configs, inherited: Configs, servers: readonly BrokerSettingLookup[]): Configs {
   const pinned: Record<string, string> = {}
   for (const [name, definition] of topicConfigs) {
+    // A minimum ISR that nobody has set is no choice to keep, and its value of 1 would weaken the new cluster's.
+    if (name === MIN_INSYNC_REPLICAS && !(name in inherited)) continue
     const value = inherited[name] ?? definition.default
     if (!(name in own) && servers.some((server) => effectiveTopicConfig(definition, undefined, server).value !== value))
       pinned[name] = value
