@@ -11,7 +11,8 @@ import { QUICK_SETTINGS } from '../kit/settings.ts'
 import { SmallCluster } from '../kit/small-cluster.ts'
 import { until } from '../kit/until.ts'
 
-const settings = { ...QUICK_SETTINGS, 'unclean.leader.election.interval.ms': 200 }
+const { 'offsets.topic.replication.factor': _, ...quickSettings } = QUICK_SETTINGS
+const settings = { ...quickSettings, 'unclean.leader.election.interval.ms': 200 }
 const cluster = new SmallCluster(temporaryDirectory('copies'), { settings })
 const run = async (line: string, id = 1) => (await millrace(line, cluster.addressOf(id))).join('\n')
 const RECORDS = Array.from({ length: 10 }, (_, index) => ({ value: `${index}` }))
@@ -40,9 +41,10 @@ test('topics that are created before the third node has ever started get three r
   await millrace('produce by-producer', cluster.addressOf(2), { input: ['first\n'] })
   await using log = await connect({ bootstrap: cluster.addressOf(1) })
   await log.topic('by-program')
+  expect(await run('consume by-producer --group early --from beginning --until-end')).toMatch(/^exit 0.*first/s)
 
   await cluster.start(3)
-  for (const topic of ['by-command', 'by-producer', 'by-program']) {
+  for (const topic of ['by-command', 'by-producer', 'by-program', '__consumer_offsets']) {
     await until(async () => (await cluster.stateOf(topic)).isr === '1,2,3')
     expect((await log.admin.describeConfig({ topic }))['min.insync.replicas']).toBe('2')
   }

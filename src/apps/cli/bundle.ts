@@ -1,5 +1,5 @@
 // `millrace bundle`: writes a support bundle, one file with the output of other commands. It has no secrets, because
-// those commands never print secret settings.
+// those commands never print secret settings, and the console's token is taken out of the log.
 import { closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs'
 import { release } from 'node:os'
 import { gzipSync } from 'node:zlib'
@@ -67,7 +67,7 @@ async function writeBundle(file: string | undefined, options: BundleOptions): Pr
     groups: await capture('group', 'list', ...remote),
     moves: await capture('cluster', 'moves', ...remote),
     machine: await capture('doctor', '--json', '--no-measure', ...settingsArguments),
-    log: options.log === undefined ? null : endOf(options.log),
+    log: options.log === undefined ? null : endOf(options.log).replace(/#token=\w+/g, ''),
   }
   const out = options.out ?? `millrace-bundle-${madeAt.slice(0, 19).replaceAll(':', '-')}.json.gz`
   const output = openPrivately(out, 'w')

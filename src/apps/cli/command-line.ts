@@ -111,9 +111,10 @@ async function runStart(file: string | undefined, { override = [], untilStdinEnd
   // flag counts for threads that start after it is set.
   setFlagsFromString('--no-memory-reducer')
   // These are loaded lazily, because the other commands do not need them.
-  const [{ startWorkers }, { createLog }, { start }] = await Promise.all([
+  const [{ startWorkers }, { createLog }, { printWithoutWaiting }, { start }] = await Promise.all([
     import('../../server/broker/threads/shard-handle.ts'),
     import('../../base/observe/log.ts'),
+    import('../../base/observe/standard-error.ts'),
     import('./start.ts'),
   ])
   // A broker serves on, although its output has lost its reader or is on a full disk.
@@ -140,7 +141,7 @@ async function runStart(file: string | undefined, { override = [], untilStdinEnd
         // Without a listener SIGHUP would kill the process.
         process.on('SIGHUP', isHangupIgnored() ? () => undefined : listener)
       },
-      writeOut: terminal.writeOut,
+      writeOut: printWithoutWaiting,
       writeError: terminal.writeError,
       exit: (code) => {
         // After a shutdown no other thread is left.

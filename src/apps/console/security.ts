@@ -72,8 +72,8 @@ export async function addUser({ client }: Link, body: Body): Promise<Outcome<obj
 
 export async function removeUser({ client }: Link, body: Body): Promise<Outcome<object>> {
   const name = nameIn(body, 'user')
-  await deleteUser(client, name)
-  return { value: { deleted: [name] }, errors: [] }
+  const warning = await deleteUser(client, name)
+  return { value: { deleted: [name] }, errors: warning === null ? [] : [warning] }
 }
 
 export async function addAcl({ client }: Link, body: Body): Promise<Outcome<object>> {

@@ -347,7 +347,7 @@ const KAFKA_DEFINITIONS = {
   },
   'offsets.topic.replication.factor': {
     documentation:
-      'The replication factor of `__consumer_offsets`. The topic is not created until the cluster has this many brokers. If not set, a single node uses 1.',
+      'The replication factor of `__consumer_offsets`. If it is set, the topic is not created until the cluster has this many brokers. If not, the topic gets one replica for each broker, up to three.',
   },
   'offsets.topic.segment.bytes': { documentation: 'The segment size of `__consumer_offsets`.' },
   'transaction.max.timeout.ms': { documentation: 'The maximum `transaction.timeout.ms` that a producer may request.' },
@@ -369,10 +369,11 @@ const KAFKA_DEFINITIONS = {
   },
   'transaction.state.log.replication.factor': {
     documentation:
-      'The replication factor of `__transaction_state`. The topic is not created until the cluster has this many brokers. If not set, a single node uses 1.',
+      'The replication factor of `__transaction_state`. If it is set, the topic is not created until the cluster has this many brokers. If not, the topic gets one replica for each broker, up to three.',
   },
   'transaction.state.log.min.isr': {
-    documentation: 'The `min.insync.replicas` of `__transaction_state`. If not set, a single node uses 1.',
+    documentation:
+      'The `min.insync.replicas` of `__transaction_state`. If neither this nor its replication factor is set, it is 1 until the topic has three replicas.',
   },
   'transaction.state.log.segment.bytes': {
     documentation: 'The segment size of `__transaction_state`.',
@@ -382,10 +383,11 @@ const KAFKA_DEFINITIONS = {
   },
   'share.coordinator.state.topic.replication.factor': {
     documentation:
-      'The replication factor of `__share_group_state`. The topic is not created until the cluster has this many brokers. If not set, a single node uses 1.',
+      'The replication factor of `__share_group_state`. If it is set, the topic is not created until the cluster has this many brokers. If not, the topic gets one replica for each broker, up to three.',
   },
   'share.coordinator.state.topic.min.isr': {
-    documentation: 'The `min.insync.replicas` of `__share_group_state`. If not set, a single node uses 1.',
+    documentation:
+      'The `min.insync.replicas` of `__share_group_state`. If neither this nor its replication factor is set, it is 1 until the topic has three replicas.',
   },
   'share.coordinator.state.topic.segment.bytes': { documentation: 'The segment size of `__share_group_state`.' },
   'share.coordinator.state.topic.prune.interval.ms': {

@@ -11,6 +11,8 @@ import { bodyOf, type HttpListener, type HttpServer, serveHttp } from './server.
 const CONNECTIONS_MAX = 64
 const CONSOLE = '/console/'
 const BODY_BYTES_MAX = 64 << 10
+const NO_METRICS_TOKEN = 'set millrace.http.metrics.token, and send it as a bearer token\n'
+const WRONG_METRICS_TOKEN = 'send the value of millrace.http.metrics.token as a bearer token\n'
 
 /** A request for the console, as plain data that can be posted to another thread. */
 export interface ConsoleRequest {
@@ -78,7 +80,7 @@ async function serve(options: HttpOptions, request: IncomingMessage, response: S
       if (mayRead) return send(response, 200, PROMETHEUS_CONTENT_TYPE, await options.metrics())
       options.onRefused(request.socket.remoteAddress, 'the token for /metrics is missing or wrong')
       response.setHeader('www-authenticate', 'Bearer')
-      return send(response, 401, 'text/plain', 'set millrace.http.metrics.token, and send it as a bearer token\n')
+      return send(response, 401, 'text/plain', options.metricsToken === null ? NO_METRICS_TOKEN : WRONG_METRICS_TOKEN)
     case '/livez':
       return sendVerdict(response, [])
     case '/healthz':

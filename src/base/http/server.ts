@@ -22,7 +22,7 @@ export type HttpLimits = { readonly connectionsMax: number } & Partial<Pick<Serv
 
 export interface HttpServer {
   readonly port: number
-  /** New connections of an HTTPS port get these certificates. Open ones stay. */
+  /** New connections of an HTTPS port get these certificates. Open ones stay, unless a CA of clients is gone. */
   renew(tls: ServerOptions | null): void
   close(): void
 }
@@ -40,9 +40,17 @@ export async function serveHttp(
   await new Promise<void>((resolve, reject) => server.on('error', reject).listen(listener.port, listener.host, resolve))
   // The owner of the port decides how long the process lives.
   server.unref().on('connection', (socket) => socket.unref())
+  let trusted = casOf(listener.tls)
   return {
     port: (server.address() as AddressInfo).port,
-    renew: (tls) => tls && (server as HttpsServer).setSecureContext(tls),
+    renew(tls) {
+      if (tls === null) return
+      const https = server as HttpsServer
+      https.setSecureContext(tls)
+      // Only a handshake checks a client's certificate. The clients of the remaining CAs connect again.
+      if (!trusted.isSubsetOf(casOf(tls))) connections.closeAll()
+      trusted = casOf(tls)
+    },
     close() {
       server.close()
       connections.closeAll()
@@ -68,6 +76,11 @@ export async function bodyOf(
     pieces.push(piece)
   }
   return Buffer.concat(pieces)
+}
+
+/** Returns the PEM blocks of the CAs whose clients the port trusts. */
+function casOf(tls: ServerOptions | null): Set<string> {
+  return new Set(tls?.requestCert ? String(tls.ca).match(/-----BEGIN[^-]+-----[^-]+/g) : [])
 }
 
 /** Node's modules are loaded here, because a node without an HTTP port needs neither. */

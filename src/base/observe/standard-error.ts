@@ -97,7 +97,7 @@ export class WaitingLines {
 export function standardError(onDropped: WaitingLinesOptions['onDropped']): WaitingLines {
   // Node makes a pipe or a socket non-blocking when the main thread first uses it.
   if (isMainThread) void process.stderr
-  const descriptor = openWithoutBlocking()
+  const descriptor = openWithoutBlocking(2)
   const abandoned =
     (getEnvironmentData(ABANDONED) as Int32Array | undefined) ?? new Int32Array(new SharedArrayBuffer(4))
   setEnvironmentData(ABANDONED, abandoned)
@@ -106,16 +106,23 @@ export function standardError(onDropped: WaitingLinesOptions['onDropped']): Wait
   return lines
 }
 
+/** Writes a line to stdout, now or once stdout takes it. An exit does not wait for that. */
+export function printWithoutWaiting(line: string): void {
+  const descriptor = openWithoutBlocking(1)
+  const write = (bytes: Uint8Array) => writeSync(descriptor, bytes)
+  new WaitingLines({ write, onDropped: () => undefined, abandoned: new Int32Array(1) }).write(`${line}\n`)
+}
+
 /**
  * A terminal blocks, and any process that shares a pipe can make it block again. Linux opens both anew, with flags of
  * their own, unless they belong to another user.
  */
-function openWithoutBlocking(): number {
+function openWithoutBlocking(descriptor: number): number {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants
   try {
-    const canBlock = isLinux && (isatty(2) || fstatSync(2).isFIFO())
-    return canBlock ? openSync('/proc/self/fd/2', O_WRONLY | O_NONBLOCK | O_NOCTTY) : 2
+    const canBlock = isLinux && (isatty(descriptor) || fstatSync(descriptor).isFIFO())
+    return canBlock ? openSync(`/proc/self/fd/${descriptor}`, O_WRONLY | O_NONBLOCK | O_NOCTTY) : descriptor
   } catch {
-    return 2
+    return descriptor
   }
 }

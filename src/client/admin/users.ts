@@ -1,11 +1,13 @@
 // Lists, adds and deletes the users of SCRAM. A password is salted here, and never reaches a broker.
 import { randomBytes } from 'node:crypto'
+import { LOG_OUT } from '../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { SCRAM_MECHANISMS, scramMechanism } from '../../base/model/scram.ts'
 import { printable, RANDOM_BYTES, saltPassword } from '../../base/sasl/scram.ts'
 import type { AlterUserScramCredentialsRequest } from '../../base/wire/generated/51-alter-user-scram-credentials.ts'
 import { alterUserScramCredentials, describeUserScramCredentials } from '../apis.ts'
-import { type Client, RefusedError, throwIfError } from '../client.ts'
+import { type Client, hasCode, RefusedError, throwIfError } from '../client.ts'
+import { callController } from './private-calls.ts'
 
 /** Returns why a new user cannot have this name, or null. */
 export function flawOfUserName(name: string): string | null {
@@ -49,10 +51,20 @@ export async function setPassword(
   return wanted.map((each) => each.name)
 }
 
-export async function deleteUser(client: Client, name: string): Promise<void> {
+/** Resolves to a warning if a node may still serve the user, or to null. */
+export async function deleteUser(client: Client, name: string): Promise<string | null> {
   const mechanisms = await mechanismsOf(client, name)
   if (mechanisms.length === 0) throw new RefusedError(ErrorCode.ResourceNotFound, 'there is no such user')
   await deleteCredentials(client, name, mechanisms)
+  // The deletion itself ends the user's connections, but only a logout waits for each node to confirm that.
+  try {
+    await callController(client, LOG_OUT, { principals: [`User:${name}`] })
+  } catch (error) {
+    // Any other failure is that of a user who has deleted itself.
+    if (hasCode(error, ErrorCode.RequestTimedOut) || hasCode(error, ErrorCode.UnsupportedVersion))
+      return `User:${name} is deleted, but may not be logged out everywhere: ${(error as Error).message}`
+  }
+  return null
 }
 
 async function describe(client: Client, users: { name: string }[] | null) {

@@ -74,7 +74,7 @@ export function alterReassignments(
  * An operator who changes a topic's replication factor has chosen it, so the topic gets no missing replica afterwards.
  * Its default minimum ISR follows the new factor.
  */
-function afterChosenFactor(state: ControllerState, topic: TopicImage, records: readonly MetadataRecord[]) {
+export function afterChosenFactor(state: ControllerState, topic: TopicImage, records: readonly MetadataRecord[]) {
   const factors = records.flatMap((record) => {
     if (record.type !== 'PartitionChangeRecord' || record.replicas === null) return []
     const { replicas, removingReplicas } = topic.partitions[record.partitionId]!

@@ -3,7 +3,7 @@
 
 import type { ListenerSecurity } from '../../base/config/security/security-settings.ts'
 import type { Clock, Random } from '../../base/lib/env.ts'
-import type { Proof } from '../../base/model/caller.ts'
+import type { Caller, Proof } from '../../base/model/caller.ts'
 import { passwordIdOf, scramMechanism } from '../../base/model/scram.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import {
@@ -115,6 +115,11 @@ export class Sessions {
       this.#options.audit.allowed(session, {}, `a connection of ${shown(principal)} ends, because ${reason}`)
     }
     return session.isEnded
+  }
+
+  /** Whether the client behind a forwarded request has lost its login. Its own node may not know that yet. */
+  hasEnded({ principal, proof }: Caller): boolean {
+    return proof !== undefined && this.#whyEnded(principal, proof) !== null
   }
 
   /** Whether a login over HTTP still stands. It has no connection, so a changed password ends it too. */

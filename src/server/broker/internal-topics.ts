@@ -8,35 +8,40 @@ import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../../base
 import { BROKER_DEFAULT } from '../../base/model/protocol-values.ts'
 import type { InternalTopic, InternalTopics } from '../api/define-api.ts'
 
-export function internalTopics(settings: Settings): InternalTopics {
+/** `brokerCount` returns the number of registered brokers, with those that are down. */
+export function internalTopics(settings: Settings, brokerCount: () => number): InternalTopics {
   return {
     get(name) {
-      if (name === OFFSETS_TOPIC) return offsetsTopic(settings)
-      if (name === SHARE_STATE_TOPIC) return shareStateTopic(settings)
-      return name === TRANSACTIONS_TOPIC ? transactionsTopic(settings) : undefined
+      return TOPICS.get(name)?.(settings, brokerCount())
     },
   }
 }
 
+const TOPICS = new Map([
+  [OFFSETS_TOPIC, offsetsTopic],
+  [SHARE_STATE_TOPIC, shareStateTopic],
+  [TRANSACTIONS_TOPIC, transactionsTopic],
+])
+
 /**
- * A sole controller may stay the only broker, so it does not wait for three. It leaves the factor to the controller,
- * which adds replicas as brokers join.
+ * A cluster may never get three brokers, so nobody waits for them. The controller then chooses the factor, and adds
+ * replicas as brokers join. With three, the factor is named, because a controller of Apache Kafka would choose one.
  */
-function replicationFactorOf(settings: Settings, key: ReplicaCount): number {
-  return settings.cluster?.isSoleController && settings.given[key] === undefined ? BROKER_DEFAULT : settings[key]
+function replicationFactorOf(settings: Settings, key: ReplicaCount, brokerCount: number): number {
+  return settings.given[key] === undefined && brokerCount < DEFAULT_REPLICAS ? BROKER_DEFAULT : settings[key]
 }
 
 /** A controller that chooses the replication factor also chooses a minimum ISR that goes with it. */
-function minIsrOf(settings: Settings, key: ReplicaCount, factorKey: ReplicaCount): InternalTopic['configs'] {
-  const isLeftOpen = settings.given[key] === undefined && replicationFactorOf(settings, factorKey) === BROKER_DEFAULT
+function minIsrOf(settings: Settings, key: ReplicaCount, replicationFactor: number): InternalTopic['configs'] {
+  const isLeftOpen = settings.given[key] === undefined && replicationFactor === BROKER_DEFAULT
   return isLeftOpen ? [] : [{ name: 'min.insync.replicas', value: `${settings[key]}` }]
 }
 
 /** The configs are Apache Kafka's. Compaction keeps the latest record of each group and each committed offset. */
-function offsetsTopic(settings: Settings): InternalTopic {
+function offsetsTopic(settings: Settings, brokerCount: number): InternalTopic {
   return {
     partitionCount: settings['offsets.topic.num.partitions'],
-    replicationFactor: replicationFactorOf(settings, 'offsets.topic.replication.factor'),
+    replicationFactor: replicationFactorOf(settings, 'offsets.topic.replication.factor', brokerCount),
     configs: [
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'compression.type', value: 'producer' },
@@ -50,15 +55,16 @@ function offsetsTopic(settings: Settings): InternalTopic {
  * The configs are Apache Kafka's. Unclean elections are off, so that no replica leads that could lack a commit or abort
  * decision.
  */
-function transactionsTopic(settings: Settings): InternalTopic {
+function transactionsTopic(settings: Settings, brokerCount: number): InternalTopic {
+  const replicationFactor = replicationFactorOf(settings, 'transaction.state.log.replication.factor', brokerCount)
   return {
     partitionCount: settings['transaction.state.log.num.partitions'],
-    replicationFactor: replicationFactorOf(settings, 'transaction.state.log.replication.factor'),
+    replicationFactor,
     configs: [
       { name: 'unclean.leader.election.enable', value: 'false' },
       { name: 'compression.type', value: 'uncompressed' },
       { name: 'cleanup.policy', value: 'compact' },
-      ...minIsrOf(settings, 'transaction.state.log.min.isr', 'transaction.state.log.replication.factor'),
+      ...minIsrOf(settings, 'transaction.state.log.min.isr', replicationFactor),
       { name: 'segment.bytes', value: `${settings['transaction.state.log.segment.bytes']}` },
       ...millraceConfigs(settings),
     ],
@@ -69,19 +75,20 @@ function transactionsTopic(settings: Settings): InternalTopic {
  * The configs are Apache Kafka's, and `retention.bytes`: only the share coordinator may delete records, whatever the
  * broker's default.
  */
-function shareStateTopic(settings: Settings): InternalTopic {
+function shareStateTopic(settings: Settings, brokerCount: number): InternalTopic {
+  const replicationFactor = replicationFactorOf(
+    settings,
+    'share.coordinator.state.topic.replication.factor',
+    brokerCount,
+  )
   return {
     partitionCount: settings['share.coordinator.state.topic.num.partitions'],
-    replicationFactor: replicationFactorOf(settings, 'share.coordinator.state.topic.replication.factor'),
+    replicationFactor,
     configs: [
       { name: 'cleanup.policy', value: 'delete' },
       { name: 'compression.type', value: 'producer' },
       { name: 'segment.bytes', value: `${settings['share.coordinator.state.topic.segment.bytes']}` },
-      ...minIsrOf(
-        settings,
-        'share.coordinator.state.topic.min.isr',
-        'share.coordinator.state.topic.replication.factor',
-      ),
+      ...minIsrOf(settings, 'share.coordinator.state.topic.min.isr', replicationFactor),
       { name: 'retention.ms', value: '-1' },
       { name: 'retention.bytes', value: '-1' },
       ...millraceConfigs(settings),
@@ -90,8 +97,8 @@ function shareStateTopic(settings: Settings): InternalTopic {
 }
 
 /** It has as many replicas as `__consumer_offsets`, up to three. A lost record would let an id be given twice. */
-export function schemasTopic(settings: Settings): InternalTopic {
-  const replicationFactor = Math.min(DEFAULT_REPLICAS, offsetsTopic(settings).replicationFactor)
+export function schemasTopic(settings: Settings, brokerCount: number): InternalTopic {
+  const replicationFactor = Math.min(DEFAULT_REPLICAS, offsetsTopic(settings, brokerCount).replicationFactor)
   const minIsr = replicationFactor < DEFAULT_REPLICAS ? 1 : DEFAULT_MIN_ISR
   return {
     partitionCount: 1,

@@ -30,14 +30,14 @@ test('a bundle has the state, the settings and the end of the log, and no secret
   const settings = join(folder, 'server.properties')
   writeFileSync(settings, `log.dirs=${withSlashes(folder)}\nnum.partitions=3\nssl.keystore.password=hidden\n`)
   const log = join(folder, 'log')
-  writeFileSync(log, 'the last words\n')
+  writeFileSync(log, 'console: http://localhost/console/#token=0a1b\nthe last words\n')
   await millrace('topic create orders', broker.bootstrap)
   const made = await bundle(`${settings} --log ${log}`, broker.bootstrap)
   expect(made).toMatchObject({
     settings: { given: { 'num.partitions': '3' } },
     status: { exitCode: 0, errors: [] },
     topics: { answer: [{ topic: 'orders' }] },
-    log: 'the last words\n',
+    log: 'console: http://localhost/console/\nthe last words\n',
   })
   expect(made.machine.answer.length).toBeGreaterThan(5)
   expect(JSON.stringify(made)).not.toContain('hidden')

@@ -172,15 +172,18 @@ test.each([
   expect(kindOf(own, named, true)).toBe(kind === 'one of several' ? kind : 'a single node')
 })
 
-test('a sole controller leaves the replicas of internal topics to the controller, unless they are set', () => {
+test('with fewer than three brokers, the controller chooses the replicas of internal topics, unless they are set', () => {
+  let brokerCount = 2
   const transactionsOf = (...overrides: string[]) => {
     const { settings } = load(...BOTH, 'controller.quorum.voters=1@127.0.0.1:9093', ...overrides)
-    const { replicationFactor, configs } = internalTopics(settings).get('__transaction_state')!
+    const { replicationFactor, configs } = internalTopics(settings, () => brokerCount).get('__transaction_state')!
     return [replicationFactor, configs.find(({ name }) => name === 'min.insync.replicas')?.value]
   }
   expect(transactionsOf()).toEqual([-1, undefined])
   expect(transactionsOf('transaction.state.log.min.isr=1')).toEqual([-1, '1'])
   expect(transactionsOf('transaction.state.log.replication.factor=3')).toEqual([3, '2'])
+  brokerCount = 3
+  expect(transactionsOf()).toEqual([3, '2'])
 })
 
 test('a broker in another process can only be a cluster of its own', () => {

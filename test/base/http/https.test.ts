@@ -3,8 +3,10 @@ import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { connect as connectTls } from 'node:tls'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { openOperatorPort } from '../../../src/base/http/operator-port.ts'
+import { serveHttp } from '../../../src/base/http/server.ts'
 import { AUTHORIZER_SETTINGS, PASSWORDS, TestAuthority } from '../../kit/certificates.ts'
 import { bearer, send } from '../../kit/http.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
@@ -108,4 +110,24 @@ test('the probes give their reasons only with the token, and closing the port en
   expect(refusals).toEqual(['this port speaks HTTPS, not HTTP'])
   port.close()
   await once(silent.resume(), 'close')
+})
+
+test('open connections outlast a new CA of clients, and end with the removal of one', async () => {
+  const { key, cert } = authority.issue('port')
+  const [first, second] = [authority.issuer.cert, httpAuthority.issuer.cert]
+  const trusting = (ca: string) => ({ key, cert, ca, requestCert: true, rejectUnauthorized: false })
+  const listener = { host: '127.0.0.1', port: 0, tls: trusting(first), onRefused: () => undefined }
+  const server = await serveHttp(listener, { connectionsMax: 8, keepAliveTimeout: 0 }, (_, response) => response.end())
+  onTestFinished(() => server.close())
+  const socket = connectTls({ host: '127.0.0.1', port: server.port, ca: first }).on('error', () => undefined)
+  const ask = () => {
+    socket.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n')
+    return once(socket, 'data')
+  }
+  await ask()
+
+  server.renew(trusting(first + second))
+  expect(String(await ask())).toMatch(/^HTTP\/1.1 200/)
+  server.renew(trusting(second))
+  await new Promise((resolve) => socket.on('close', resolve))
 })

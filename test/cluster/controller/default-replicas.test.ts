@@ -1,5 +1,6 @@
 // The replicas and the minimum ISR of a topic where nobody has set either.
 import { expect, test } from 'vitest'
+import { BROKER_STATE } from '../../../src/base/config/balance-definitions.ts'
 import { USES_MIN_ISR_FALLBACK } from '../../../src/base/config/protection/replication-defaults.ts'
 import { topicValues } from '../../../src/base/config/topic-configs.ts'
 import { SHORT_TOPIC } from '../../../src/cluster/controller/balance/short-topics.ts'
@@ -132,6 +133,16 @@ test('the default minimum ISR follows a reassignment, and gives way to any setti
   play.do('alter-topic-configs', { topics: [{ name: 't1', changes: [] }], isWhole: true, validateOnly: false })
   expect(play.copies()).toBe('1,2,3 min 2')
   play.reassign([1, 2])
+  expect(play.copies()).toBe('1,2 min 1')
+})
+
+test('the default minimum ISR follows the lower replication factor of a removal', () => {
+  const play = new Play().join(1, 2, 3).create()
+  const changes = [{ name: BROKER_STATE, operation: 'set', value: 'leaving' }]
+  play.do('alter-broker-configs', { brokers: [{ name: '3', changes }], isWhole: false, validateOnly: false })
+  const place = { topicId: uuid(1), partition: 0, partitionEpoch: play.partition().partitionEpoch }
+  const move = { ...place, kind: 'replica', goal: 'leaving', replicas: [1, 2], directory: null, note: null }
+  play.do('apply-moves', { moves: [move], endedNotes: [], hints: {} })
   expect(play.copies()).toBe('1,2 min 1')
 })
 

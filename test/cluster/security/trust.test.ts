@@ -9,6 +9,8 @@ import { createDelegationTokenApi } from '../../../src/base/wire/generated/38-cr
 import { renewDelegationTokenApi } from '../../../src/base/wire/generated/39-renew-delegation-token.ts'
 import { expireDelegationTokenApi } from '../../../src/base/wire/generated/40-expire-delegation-token.ts'
 import { describeDelegationTokenApi } from '../../../src/base/wire/generated/41-describe-delegation-token.ts'
+import { envelopeApi } from '../../../src/base/wire/generated/58-envelope.ts'
+import { wrapRequest } from '../../../src/server/api/envelope.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { AUTHORIZER_SETTINGS, PASSWORDS, saslSettings, TestAuthority } from '../../kit/certificates.ts'
 import { Client } from '../../kit/client.ts'
@@ -189,6 +191,18 @@ test('a deleted user loses the connections on all nodes, also those of a token',
   expect(await isOpen(admin)).toBe(true)
 })
 
+test('the controller refuses the request of a deleted user, which a lagging broker still forwards', async () => {
+  const broker = await open(cluster.controllerPortOf(1), ADMIN)
+  const forward = async (user: string) => {
+    const proof = { logouts: 1000, credential: { type: 'password', id: 'any' } } as const
+    const caller = { principal: `User:${user}`, clientId: '', clientHost: '/127.0.0.1', listenerName: 'A', proof }
+    // This is a request for DescribeQuorum without topics.
+    const request = wrapRequest({ apiKey: 55, apiVersion: 0, caller, body: Uint8Array.of(1, 0) })
+    return (await broker.call(envelopeApi, request)).errorCode
+  }
+  expect([await forward('erin'), await forward('gina')]).toEqual([None, ErrorCode.SaslAuthenticationFailed])
+})
+
 test('a logout of everybody includes the nodes and the caller, who still gets the response', async () => {
   expect(await run('user logout *')).toEqual(['exit 0', 'logged out User:*'])
   expect(await isOpen(admin)).toBe(false)
@@ -200,4 +214,10 @@ test('a logout names a node that does not confirm it, and that node catches up',
   const output = await run('user logout dave').finally(() => cluster.processOf(3).signal('SIGCONT'))
   expect(output).toEqual(['exit 1', expect.stringMatching(/incomplete: node 3 has not confirmed it[^;]*$/)])
   await until(async () => !(await isOpen(dave)))
+})
+
+test('a deletion warns of a node that does not confirm it', async () => {
+  await cluster.processOf(3).suspend()
+  const output = await run('user delete dave').finally(() => cluster.processOf(3).signal('SIGCONT'))
+  expect(output.join('\n')).toMatch(/^exit 0.*User:dave is deleted, but .* node 3 has not confirmed it/s)
 })

@@ -1,6 +1,6 @@
 // No other user of the host can read a file that has records or SCRAM keys, whatever the umask is.
 
-import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { batchOf } from '../../kit/batches.ts'
@@ -97,4 +97,10 @@ test('all that a broker creates is private, and a start restricts what an earlie
   broker = await start()
   await broker.stop()
   expect(readdirSync(directory).filter((name) => isShared(join(directory, name)))).toEqual(['.lock', 'notes.txt'])
+  expect(isShared(directory)).toBe(true)
+
+  rmSync(join(directory, 'notes.txt'))
+  broker = await start()
+  await broker.stop()
+  expect(isShared(directory)).toBe(false)
 })

@@ -28,6 +28,7 @@ const AT_ONCE = 20
 export interface ReassignOptions extends RemoteOptions {
   readonly atOnce: number
   readonly replicationFactor?: number
+  readonly keepMore?: boolean
   readonly acceptLoss?: boolean
 }
 
@@ -87,7 +88,9 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
       .description(
         'Reassign partitions to balance replicas and leaders over the brokers. Can also change the replication factor.',
       ),
-  ).action((options: ReassignOptions) => runRemote(options, terminal, (client) => spread(client, options, terminal)))
+  )
+    .option('--keep-more', 'take no replica from a partition that has more than --replication-factor')
+    .action((options: ReassignOptions) => runRemote(options, terminal, (client) => spread(client, options, terminal)))
   withReassignOptions(
     "the node's partitions",
     cluster
@@ -193,6 +196,7 @@ function showingReassignments<Found>(
     bootstrap,
     atOnce,
     replicationFactor,
+    keepMore = false,
     acceptLoss = false,
     json,
   }: Partial<ReassignOptions> & Pick<ReassignOptions, 'bootstrap' | 'atOnce'>,
@@ -204,7 +208,7 @@ function showingReassignments<Found>(
   const run: RunOptions = {
     clock: { nowMs: () => performance.now(), sleep: (ms: number) => sleep(ms) },
     withBroker: failingOver(bootstrap, leaving, terminal),
-    goal: { replicationFactor: replicationFactor ?? null, leaving },
+    goal: { replicationFactor: replicationFactor ?? null, keepsMore: keepMore, leaving },
     atOnce,
     acceptsLoss: acceptLoss,
     prompt: (line: string) => (json ? terminal.writeError(`millrace: ${line}`) : terminal.writeOut(line)),

@@ -68,7 +68,7 @@ export function addUserCommands(parent: Command, terminal: Terminal): void {
   changing(
     user
       .command('delete')
-      .description('Delete users and their delegation tokens. Their ACLs, quotas and open connections stay.'),
+      .description('Delete users, and end their connections and delegation tokens. Their ACLs and quotas stay.'),
   )
     .argument('<names...>')
     .action((names: string[], options: RemoteOptions) =>
@@ -129,14 +129,17 @@ async function checkDeletion(client: Client, name: string): Promise<void> {
 }
 
 async function deleteUsers(client: Client, names: readonly string[], { dryRun }: RemoteOptions): Promise<Result> {
+  const warnings: string[] = []
   const { results, errors } = await forEachNamed(names, async (name) => {
-    await (dryRun ? checkDeletion : deleteUser)(client, name)
+    const warning = await (dryRun ? checkDeletion : deleteUser)(client, name)
+    if (warning) warnings.push(warning)
     return name
   })
   return {
     json: { deleted: results },
     text: results.map((name) => `deleted User:${shownText(name)}`).join('\n'),
     errors,
+    warnings,
   }
 }
 

@@ -75,11 +75,11 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
     .option('-p, --partitions <count>', "the number of partitions (default: the broker's num.partitions)", parseCount)
     .option(
       '-r, --replication-factor <count>',
-      "replicas per partition (default: the broker's default.replication.factor)",
+      "replicas per partition (default: the controller's default.replication.factor, or one per broker up to 3)",
       parseCount,
     )
     .option('-c, --config <name=value>', 'a topic config; may be repeated', collectConfig)
-    .option('--if-not-exists', 'leave a topic that exists as it is, and succeed')
+    .option('--if-not-exists', 'succeed if the topic exists with at least these partitions and replicas')
     .action((name: string, options: CreateOptions) =>
       runRemote(options, terminal, (client) => create(client, name, options)),
     )

@@ -14,7 +14,11 @@ import type { Terminal } from '../terminal.ts'
 /** The partitions of one request. A leader responds only when all replicas have deleted the records. */
 const AT_ONCE = 100
 /** The response has no message. */
-const POLICY = 'the topic is only compacted, is a mirror, or is still moving its keys after a growth'
+const REASONS: Readonly<Record<number, string>> = {
+  [ErrorCode.PolicyViolation]: 'the topic is only compacted, is a mirror, or is still moving its keys after a growth',
+  [ErrorCode.RequestTimedOut]:
+    'a replica has not confirmed it, or is down while no controller responds, so the records may return: repeat this',
+}
 
 export async function deleteRecordsOf(
   terminal: Terminal,
@@ -45,7 +49,7 @@ export async function deleteRecordsOf(
       deleted.map(({ topic, partition, earliestOffset }) => [topic, partition, earliestOffset]),
     ),
     errors: results.flatMap(({ errorCode, ...place }) =>
-      errorLines(nameOf(place), errorCode, errorCode === ErrorCode.PolicyViolation ? POLICY : null),
+      errorLines(nameOf(place), errorCode, REASONS[errorCode] ?? null),
     ),
   }
 }

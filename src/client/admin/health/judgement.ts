@@ -114,7 +114,8 @@ function singleCopyAdvice(topics: readonly MetadataResponseTopic[], brokers: rea
   const left = names.length - TOPICS_NAMED_MAX
   const named = names.toSorted().slice(0, TOPICS_NAMED_MAX).join(', ') + (left > 0 ? `, and ${left} more` : '')
   const factor = Math.min(DEFAULT_REPLICAS, brokers.length)
-  const command = `millrace cluster spread --replication-factor ${factor}`
+  const hasMore = topics.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.length > factor))
+  const command = `millrace cluster spread --replication-factor ${factor}${hasMore ? ' --keep-more' : ''}`
   return [
     `these topics have one copy, which is lost with its node: ${named}. To give all topics ${factor} replicas: ${command}`,
   ]

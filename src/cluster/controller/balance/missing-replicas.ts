@@ -1,6 +1,7 @@
 // Gives a topic the replicas that it lacks because the cluster had too few brokers when it was created. So the default
 // replication factor does not depend on which brokers had started by then. Pure.
 
+import { isListedAsInternal } from '../../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { BrokerImage } from '../../metadata/brokers.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/topics.ts'
@@ -29,8 +30,9 @@ export function* addMissingReplicas(state: ControllerState): Generator<readonly 
   const directories = new DirectoryChoice(state)
   for (const [position, key] of keys.entries()) {
     const topic = image.topics.byId(key.topicId)
-    // An operator who sets a default afterwards has chosen for these topics too.
-    const wanted = Math.min(SHORT_TOPIC.get(image, key) ?? 0, state.settings.replicationFactorDefault ?? Infinity)
+    // An operator who sets a default afterwards has chosen for these topics too, except for the internal ones.
+    const chosen = topic && isListedAsInternal(topic.name) ? null : state.settings.replicationFactorDefault
+    const wanted = Math.min(SHORT_TOPIC.get(image, key) ?? 0, chosen ?? Infinity)
     const records: MetadataRecord[] = []
     const factor = topic === undefined ? wanted : extend(state, topic, wanted, serving, position, directories, records)
     if (factor >= wanted) records.push(SHORT_TOPIC.record(key, null))

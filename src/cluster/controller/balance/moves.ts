@@ -14,7 +14,7 @@ import type { CommandOf, PlannedMove, ResultOf } from '../commands.ts'
 import { DirectoryChoice } from '../directory-choice.ts'
 import { changePartition, type RequestedChange } from '../partition-change.ts'
 import { circumstancesOf, isActiveBroker, updatePartitions } from '../partition-updates.ts'
-import { reassignment } from '../reassignments.ts'
+import { afterChosenFactor, reassignment } from '../reassignments.ts'
 import { type ControllerState, type Outcome, PAUSE } from '../state.ts'
 
 type Changes = Generator<readonly MetadataRecord[], void>
@@ -61,6 +61,8 @@ function recordsOf(state: ControllerState, move: PlannedMove, directories: Direc
 
   return [
     ...(record === null ? [] : [record]),
+    // Only the removal of a node brings a new replication factor with it.
+    ...(record !== null && goal === 'leaving' ? afterChosenFactor(state, topic, [record]) : []),
     ...(note === null ? [] : [MOVE_NOTE.record({ topicId, partition }, note)]),
   ]
 }

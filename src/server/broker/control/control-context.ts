@@ -59,16 +59,18 @@ export type SharedContext = Omit<
   readonly gate: Gate
   readonly audit: AuditLog
   readonly authorizerOf: NodeSecurity['thread']['authorizerOf']
+  readonly sessions: NodeSecurity['thread']['sessions']
 }
 
 export function controlContext(options: ControlContextOptions): SharedContext {
   const { env, settings, plane, directories, security, shards, allocateProducerIds } = options
-  const { gate, audit, authorizerOf, quotas, tokens: secrets } = security.thread
+  const { gate, audit, authorizerOf, sessions, quotas, tokens: secrets } = security.thread
   const { nodeId, clusterId } = directories.metadata
   return {
     gate,
     audit,
     authorizerOf,
+    sessions,
     quotas,
     hasAuthorizer: settings.security.authorizer !== null,
     certificates: security.certificates,
@@ -86,7 +88,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     newUuid: () => randomUuid((count) => env.random.bytes(count)),
     producerIds: new ProducerIdPool(allocateProducerIds, (id) => isRetiredProducerId(id, plane.image.nextProducerId)),
     brokerConfigs: describeSettings(settings),
-    internalTopics: internalTopics(settings),
+    internalTopics: internalTopics(settings, () => plane.image.brokers.count),
     quorum: () => plane.quorum.describe(),
     quorumName: { clusterId, listenerName: settings['controller.listener.names'][0] ?? '' },
     changeVoters: async (request) => errorIn((await plane.quorum.handle(request)) as ChangeVotersResponse),

@@ -242,8 +242,9 @@ export class ControlRequests {
 
   /** Serves the request in an Envelope. Resolves to the response body, or to the envelope's error. */
   async #serveForwarded(apis: ApiTable, request: BareRequest): Promise<Uint8Array | ErrorCode> {
-    const { quorum, nodeId } = this.#options.shared
+    const { quorum, nodeId, sessions } = this.#options.shared
     if (quorum().leaderId !== nodeId) return ErrorCode.NotController
+    if (sessions.hasEnded(request.caller)) return ErrorCode.SaslAuthenticationFailed
     if (!apis.serves(request.apiKey, request.apiVersion)) return ErrorCode.UnsupportedVersion
     try {
       return await this.#bodyOf(apis, request)

@@ -1,7 +1,8 @@
 // Takes the files of Apache Kafka and of earlier releases from the other users of the host. The node creates its own
 // private, but it also appends to the files that it finds.
 //
-// The log directory itself stays as it is, because it may be a mount point or have the operator's own files.
+// The log directory itself lists the names of topics. It stays as it is only if it is another user's, as a mount point
+// may be, or has the operator's own files.
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { forEachLimited } from '../../../base/lib/limited.ts'
@@ -14,6 +15,7 @@ import { metadataDirectory } from '../../../cluster/raft/store/metadata-log.ts'
 
 /** These are journals, checkpoints, and the folders of partitions, also of deleted and of stray ones. */
 const OWN_ENTRY = /^millrace[-.]|-checkpoint$|-\d+(\.\w+-\w+)?$/
+const OTHER_KNOWN_ENTRY = /^\.|^lost\+found$|^meta\.properties$|^bootstrap\.checkpoint$/
 const AT_ONCE = 8
 
 /** A file stays readable, with a warning, if another user owns it or the file system has no modes. */
@@ -44,4 +46,11 @@ async function restrictDirectory(directory: string): Promise<void> {
   )
   if (failures.length > 0) throw failures[0]
   await makePrivate(marker)
+  if (await isOwnAndOpen(directory)) await makePrivate(directory)
+}
+
+async function isOwnAndOpen(directory: string): Promise<boolean> {
+  const status = await stat(directory)
+  if (isPrivate(status) || status.uid !== process.getuid!()) return false
+  return (await readdir(directory)).every((name) => OWN_ENTRY.test(name) || OTHER_KNOWN_ENTRY.test(name))
 }

@@ -166,7 +166,10 @@ export class RegistryThread implements Service {
         return pauseMs
       },
       newTopic: () => {
-        const { partitionCount, replicationFactor, configs } = schemasTopic(settings)
+        const { partitionCount, replicationFactor, configs } = schemasTopic(
+          settings,
+          this.#node!.plane.image.brokers.count,
+        )
         return { partitions: partitionCount, replicationFactor, config: configs }
       },
       log: (level, message) => clientLog.write(level, () => ({ component: 'schema-registry' }), message),

@@ -95,7 +95,7 @@ export class ClusterMembership implements Membership {
       clock: env.clock,
       channel: this.#channel,
       settings,
-      internalTopics: internalTopics(settings),
+      internalTopics: internalTopics(settings, () => this.#image?.brokers.count ?? 0),
       brokerEpoch: () => this.#brokerEpoch(),
     })
   }

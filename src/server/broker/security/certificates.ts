@@ -1,5 +1,5 @@
 // Keeps a node's certificates, and renews them when their files or their stored settings change. A store that is
-// refused leaves the one before it in use, and open connections are never touched.
+// refused leaves the one before it in use.
 //
 // Owner: the control thread. The files are polled, since a watch misses a swapped symbolic link and network file
 // systems.

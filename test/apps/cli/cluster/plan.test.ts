@@ -45,6 +45,15 @@ test('a partition loses no replica when there are too few brokers', () => {
   expect(targetsOf(planReassignments(three, partitions, { replicationFactor: 2, leaving: 3 }))).toEqual(['1,2'])
 })
 
+test('with keepsMore, a partition gains replicas, and loses none', () => {
+  const brokers = [1, 2, 3, 4].map((id) => broker(id, null))
+  const partitions = [partition('alone', 0, 1), partition('ledger', 0, 1, 2, 3, 4)]
+  const plan = planReassignments(brokers, partitions, { replicationFactor: 3, keepsMore: true, leaving: null })
+  const countOf = ({ topic, replicas }: (typeof partitions)[number]) =>
+    (plan.find((each) => each.topic === topic)?.replicas ?? replicas).length
+  expect(partitions.map(countOf)).toEqual([3, 4])
+})
+
 test('a plan that was carried out leaves nothing to plan, and replicas and leaders are even', () => {
   for (let seed = 1; seed <= 200; seed++) {
     const below = seededIntegers(seed)

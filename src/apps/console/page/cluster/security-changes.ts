@@ -37,7 +37,7 @@ async function setPassword({ again, ...values }: Values): Promise<void> {
 export function deleteUser(user: string, onDone: () => void): void {
   openDialog({
     title: `Delete the user ${user}?`,
-    text: 'Its ACLs, quotas and open connections stay.',
+    text: 'Its connections end. Its ACLs and quotas stay.',
     fields: [],
     submitText: 'Delete',
     isDangerous: true,
