@@ -148,6 +148,7 @@ describe.skipIf(!CAN_CONFINE)('a confined broker', () => {
       listeners: `PLAINTEXT://localhost:${plain},SSL://127.0.0.1:${tls}`,
       'advertised.listeners': `PLAINTEXT://127.0.0.1:${plain},SSL://:${tls}`,
       'millrace.http.listener': `127.0.0.1:${http}`,
+      'millrace.http.metrics.public': true,
       'ssl.keystore.type': 'PEM',
       'ssl.keystore.location': keystore,
     })

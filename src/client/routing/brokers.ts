@@ -62,6 +62,12 @@ export class Brokers {
     return [...this.addresses.keys()]
   }
 
+  /** Metadata still lists a broker for a while after it was fenced, so `brokerIds` may have one that has stopped. */
+  async unfencedIds(): Promise<number[]> {
+    const { brokers } = await describeBrokers(this.client)
+    return this.brokerIds.filter((id) => brokers.some(({ brokerId, isFenced }) => brokerId === id && !isFenced))
+  }
+
   /**
    * Rejects with a `ConnectionError` if the broker does not respond. `address` is needed for one that is not among
    * `brokerIds`.

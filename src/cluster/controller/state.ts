@@ -63,6 +63,8 @@ export interface FeatureRules {
     topicId: Uuid,
     addition: { from: number; to: number; atMs: number },
   ): AnyMetadataRecord[]
+  /** Returns why the topic must not be deleted, or null. */
+  validateDeletion?(image: MetadataImage, topic: string): ApiError | null
   /** These records go with the topic's deletion. */
   deletionRecords?(image: MetadataImage, topic: string): AnyMetadataRecord[]
   /** These records store the feature's travelling state, and come before those of any new partitions. */

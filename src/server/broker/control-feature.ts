@@ -57,6 +57,8 @@ export interface FeatureService extends Service, ApiFeature<ControlContext> {
   metrics?(hasResponded: (shard: number) => boolean): Promise<Family[]>
   /** Returns the names of other clusters that a leader would need, and that this broker's settings lack. */
   missingSources?(): string[]
+  /** Returns the offset up to which `_schemas` was last a copy of another cluster's, or null. */
+  endOfCopiedSchemas?(): number | null
   /** Resolves to why a stray's files, which begin at the offset `from`, must not be removed, or to null. */
   whyNeeded?(image: MetadataImage, stray: StrayDirectory, from: number): Promise<string | null>
 }

@@ -29,7 +29,8 @@ export class Services {
       describeTravelling: describeTravellingOf(CONTROL_FEATURES),
       onSchemasTruncated: () => this.registry?.onTruncated(),
     }
-    this.registry = settings['millrace.schema.registry.listener'] && new RegistryThread(security)
+    const copiedEnd = () => this.features.flatMap((service) => service.endOfCopiedSchemas?.() ?? [])[0] ?? null
+    this.registry = settings['millrace.schema.registry.listener'] && new RegistryThread(security, copiedEnd)
     this.features = CONTROL_FEATURES.map((feature) => feature.serviceOf(host))
     this.http = settings['millrace.http.listener'] && new MetricsPort(security, this.registry, this.features)
     this.all = [this.registry, ...this.features, this.http].filter((service) => service !== null)

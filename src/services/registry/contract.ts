@@ -70,5 +70,7 @@ export interface RegistryHost {
   charge(caller: Caller, bytes: number, pauseMsMax: number): number
   /** Returns how `_schemas` is to be created. */
   newTopic(): NewTopic
+  /** Returns the offset up to which `_schemas` was last a copy of another cluster's, or null. */
+  copiedEnd(): number | null
   log(level: 'info' | 'warn' | 'error', message: string): void
 }

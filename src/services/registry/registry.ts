@@ -44,7 +44,7 @@ export class Registry implements Service {
     this.#audit = host.notify.audit
     this.access = new Access(start, host.call)
     this.topic = new SchemasTopic(start.nodeId, start.broker, host.call.newTopic)
-    this.#store = new Store(this.topic, this.#log)
+    this.#store = new Store(this.topic, this.#log, host.call.copiedEnd)
     this.#subjects = new Subjects(this.#store.state, start.compatibility)
     void this.#store.follow()
   }

@@ -73,7 +73,7 @@ export class SchemasTopic {
       if (code === ErrorCode.MessageTooLarge)
         refuse(Code.SchemaTooLarge, `The change exceeds max.message.bytes of ${TOPIC}.`)
       if (code === ErrorCode.PolicyViolation)
-        refuse(Code.NotPermitted, `The registry is read-only while ${TOPIC} is a mirror.`)
+        refuse(Code.NotPermitted, `The registry is read-only while ${TOPIC} is a mirror, or fenced.`)
       if (code !== ErrorCode.OutOfOrderSequenceNumber) throw error
     }
   }

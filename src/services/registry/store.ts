@@ -14,6 +14,7 @@ import { type SchemasTopic, TOPIC } from './schemas-topic.ts'
 import type { Decision } from './state/changes.ts'
 import { Code, RegistryError, refuse } from './state/errors.ts'
 import type { StoredRecord } from './state/records.ts'
+import { skipRecord } from './state/restoring.ts'
 import { State } from './state/state.ts'
 
 /** A request outlasts a change of the topic's leader. */
@@ -27,6 +28,7 @@ export class Store {
   isLoaded = false
   readonly #topic: Pick<SchemasTopic, 'offset' | 'fetch' | 'appendAt'>
   readonly #log: RegistryHost['log']
+  readonly #copiedEnd: () => Promise<number | null>
   #position = 0
   #lastRead: Promise<unknown> = Promise.resolve()
   /** The read that has not begun yet. Only such a read is sure to see all that was acknowledged before a request. */
@@ -35,7 +37,12 @@ export class Store {
   /** The records of the write in flight that have not been read back, by offset. */
   #unconfirmed = new Map<number, StoredRecord>()
 
-  constructor(topic: Pick<SchemasTopic, 'offset' | 'fetch' | 'appendAt'>, log: RegistryHost['log']) {
+  constructor(
+    topic: Pick<SchemasTopic, 'offset' | 'fetch' | 'appendAt'>,
+    log: RegistryHost['log'],
+    copiedEnd: () => Promise<number | null>,
+  ) {
+    this.#copiedEnd = copiedEnd
     this.#topic = topic
     this.#log = log
   }
@@ -75,6 +82,9 @@ export class Store {
 
     const deadlineMs = realClock.nowMs() + PATIENCE_MS
     const written = this.#lastWrite.then(async () => {
+      // This is the first write since the topic has stopped following another cluster's.
+      if ((await this.#copiedEnd()) === this.#position)
+        await this.#append([skipRecord(this.state.highestId)], deadlineMs)
       while (realClock.nowMs() < deadlineMs) {
         if (end !== this.#position) {
           end = this.#position

@@ -129,8 +129,8 @@ export async function readResources(session: ClusterSession): Promise<SavedResou
 }
 
 /** A broker describes only its own configs, so each one gets a request. */
-function describeBrokerConfigs({ cluster }: ClusterSession): Promise<DescribeConfigsResult[]> {
-  const calls = cluster.brokerIds.map((brokerId) =>
+async function describeBrokerConfigs({ cluster }: ClusterSession): Promise<DescribeConfigsResult[]> {
+  const calls = (await cluster.unfencedIds()).map((brokerId) =>
     cluster.call(brokerId, async (broker) => {
       const resource = { resourceType: RESOURCE_BROKER, resourceName: `${brokerId}` }
       const firstResult = await describeResources(broker, [resource]).next()

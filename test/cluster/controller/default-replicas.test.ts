@@ -138,11 +138,12 @@ test('the default minimum ISR follows a reassignment, and gives way to any setti
 
 test('the default minimum ISR follows the lower replication factor of a removal', () => {
   const play = new Play().join(1, 2, 3).create()
-  const changes = [{ name: BROKER_STATE, operation: 'set', value: 'leaving' }]
+  const changes = [{ name: BROKER_STATE, operation: 'set', value: 'leaving' } as const]
   play.do('alter-broker-configs', { brokers: [{ name: '3', changes }], isWhole: false, validateOnly: false })
   const place = { topicId: uuid(1), partition: 0, partitionEpoch: play.partition().partitionEpoch }
-  const move = { ...place, kind: 'replica', goal: 'leaving', replicas: [1, 2], directory: null, note: null }
-  play.do('apply-moves', { moves: [move], endedNotes: [], hints: {} })
+  const move = { ...place, kind: 'replica', goal: 'leaving', replicas: [1, 2], directory: null, note: null } as const
+  const hints = { recovering: [], full: [], unfit: [], recalled: [], returnsLeaders: false }
+  play.do('apply-moves', { moves: [move], endedNotes: [], hints })
   expect(play.copies()).toBe('1,2 min 1')
 })
 

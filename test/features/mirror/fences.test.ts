@@ -74,20 +74,11 @@ test('a source that returns after a failover is fenced, and a reversal that is r
   expect([await send(east), await send(west)]).toEqual([None, PolicyViolation])
 })
 
-test('a promotion that a late record calls off lifts its own fence, and not that of another mirror', async () => {
-  const { east, west, north } = await mirroredSites()
-  await north.ok('mirror start east --topics orders')
+test('a promotion that a late record calls off lifts its fence', async () => {
+  const { east, west } = await mirroredSites()
   beforeNextChange(() => east.write('orders', ['b']))
   expect((await west.run('mirror promote east')).join()).toMatch(/^exit 1.*go on mirroring/)
   expect(await send(east)).toBe(None)
-
-  await west.ok('mirror promote east')
-  beforeNextChange(async () => {
-    await east.commit('readers', 'orders', 1)
-    await east.joinGroup('readers')
-  })
-  expect((await north.run('mirror promote east')).join()).toMatch(/^exit 1.*go on mirroring/)
-  expect(await send(east)).toBe(PolicyViolation)
 })
 
 test.each(['promote', 'failover'])('a trial with %s --no-fence leaves the source writable', async (command) => {
@@ -118,4 +109,23 @@ test('where two sites mirror each other, a fence neither falls with a resume nor
   await east.ok('mirror resume west')
   await east.ok('mirror failover west')
   expect([await send(east), await send(east, 'logs')]).toEqual([PolicyViolation, None])
+})
+
+test('a topic that another mirror has taken over is not promoted a second time', async () => {
+  const { west, north } = await mirroredSites()
+  await north.ok('mirror start east --topics orders')
+  await west.ok('mirror promote east')
+  expect((await north.run('mirror promote east')).join()).toMatch(/^exit 1.*orders is fenced there already/)
+})
+
+test('a promotion that has fenced its source is neither deleted nor silently overtaken', async () => {
+  const { east, west } = await mirroredSites()
+  await west.ok('mirror start east --bytes-per-second 1000')
+  for (let i = 0; i < 4; i++) await produce(east.client, 'orders', 0, batchOf(['x'.repeat(900_000)]))
+  await west.untilStatus(/unknown/)
+  expect((await west.run('mirror promote east --timeout 3')).join()).toMatch(/^exit 1/)
+  await east.untilStatus(/fenced/)
+
+  expect((await west.run('topic delete orders')).join()).toMatch(/^exit 1.*A promotion has fenced orders in east/)
+  expect((await west.ok('mirror failover east --no-fence')).join()).toContain('unfinished promotion has fenced')
 })

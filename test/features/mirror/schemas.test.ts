@@ -1,6 +1,7 @@
 // Records are mirrored and promoted only if their schema ids mean here what they mean in the source.
 import { afterEach, expect, test } from 'vitest'
 import { freePort } from '../../kit/ports.ts'
+import { until } from '../../kit/until.ts'
 import { startSites, stopSites } from './sites.ts'
 
 afterEach(stopSites)
@@ -10,7 +11,9 @@ async function newRegistry() {
   const register = async (subject: string, type: string) => {
     const body = JSON.stringify({ schema: `"${type}"` })
     const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
-    expect((await fetch(`http://${address}/subjects/${subject}/versions`, request)).status).toBe(200)
+    const response = await fetch(`http://${address}/subjects/${subject}/versions`, request)
+    expect(response.status).toBe(200)
+    return ((await response.json()) as { id: number }).id
   }
   return { settings: { 'millrace.schema.registry.listener': address }, register }
 }
@@ -52,4 +55,18 @@ test('promote refuses until the schemas follow, and until this cluster can valid
   await west.broker.stop()
   await west.start((await newRegistry()).settings)
   expect(await promote()).toBe('exit 0,_schemas is writable,orders is writable,fenced in east: _schemas, orders')
+})
+
+test('after a failover, no id is given that the source may have given too', async () => {
+  const [ofEast, ofWest] = [await newRegistry(), await newRegistry()]
+  const { east, west } = await startSites({ east: ofEast.settings, west: ofWest.settings })
+  await ofEast.register('orders-value', 'int')
+  await west.ok('mirror start east --topics _schemas')
+  await until(async () => (await west.range('_schemas'))[1]! > 0)
+  await west.ok('mirror pause east')
+  expect(await ofEast.register('payments-value', 'long')).toBe(2)
+  await east.broker.stop()
+
+  await west.ok('mirror failover east')
+  expect([await ofWest.register('refunds-value', 'string'), await ofWest.register('x', 'bytes')]).toEqual([1002, 1003])
 })

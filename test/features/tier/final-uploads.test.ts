@@ -35,13 +35,23 @@ test('a deleted topic comes back with its last records', async () => {
   expect(await node.command('consume events --until-end')).toBe('exit 0\na\nb')
 })
 
+test('a partition without records holds up no deletion, and each deletion is marked in the store at once', async () => {
+  const node = await start(SELDOM)
+  await node.command('topic create sparse --partitions 3 --config remote.storage.enable=true')
+  for (const topic of ['events', 'sparse']) {
+    await produce(node.client, topic, 0, batchOf(['a']))
+    expect(await node.command(`topic delete ${topic}`)).toMatch(/^exit 0/)
+    await until(async () => !/ no /.test(await node.offline('tier list')))
+  }
+})
+
 test('a deletion is refused while the store fails, and the step that it names works', async () => {
   const node = await start(SELDOM)
   await produce(node.client, 'events', 0, batchOf(['a']))
   renameSync(node.directory, `${node.directory}.away`)
   onTestFinished(() => renameSync(`${node.directory}.away`, node.directory))
   const refusal = await node.command('topic delete events')
-  expect(refusal).toMatch(/^exit 1.*last records of events-0 could not be restored: the store may lack offsets 0 to 0/s)
+  expect(refusal).toMatch(/^exit 1.*last records of events-0 are not uploaded: the store may lack offsets 0 to 0/s)
   expect(refusal).toContain(GIVE_UP)
   expect(await node.command('consume events --until-end')).toBe('exit 0\na')
 
@@ -98,7 +108,7 @@ test('in a cluster every leader uploads before a deletion, and a stop says what 
   expect(stopped.log).toMatch(
     /single-0: the store may lack offsets 0 to 0.*stops with records that are not in the store/,
   )
-  expect(await run('topic delete single')).toMatch(/^exit 1.*single-0 could not be restored: no leader/)
+  expect(await run('topic delete single')).toMatch(/^exit 1.*single-0 are not uploaded: no leader/)
 })
 
 test(

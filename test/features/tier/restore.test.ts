@@ -97,7 +97,7 @@ test.each([
     await node.crash()
     await node.untilStatus(message)
     expect(await read(node.client)).toEqual([...numbers(0, 200), ...numbers(1000, 1000 + count)])
-    expect(await node.command('topic delete events')).toMatch(/^exit 1.*could not be restored/s)
+    expect(await node.command('topic delete events')).toMatch(/^exit 1.*are not uploaded/s)
     await node.command('config set --topic events remote.log.copy.disable=true local.retention.bytes=-2')
     await deleteTopic(node.client, 'events')
     await until(async () => (await node.restore('--topic events')).includes('restored events'))

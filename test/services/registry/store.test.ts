@@ -12,7 +12,11 @@ test.each([
 ])('a change with %s is refused whole', async (_, bad) => {
   const appended: unknown[] = []
   const appendAt = async (_end: number, records: unknown) => Promise.reject(new Error(`${appended.push(records)}`))
-  const store = new Store({ appendAt } as never, () => {})
+  const store = new Store(
+    { appendAt } as never,
+    () => {},
+    async () => null,
+  )
   await expect(
     store.write(
       () => ({ records: [GOOD, bad], result: null }),

@@ -9,7 +9,7 @@ import type { ControllerState, FeatureRules, Outcome } from '../../../cluster/co
 import type { ResourceConfigs } from '../../../cluster/metadata/configs.ts'
 import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import { allMirrors, hasMirrorState, MIRROR_STATES, mirrorStateOf } from '../metadata/mirrors.ts'
+import { allMirrors, dueFences, hasMirrorState, MIRROR_STATES, mirrorStateOf } from '../metadata/mirrors.ts'
 import { isLocalConfig, isReadOnly, readOnlyMessage } from '../model/mirror.ts'
 import { mirrorDeletionRecords } from './mirrors.ts'
 
@@ -20,6 +20,7 @@ export const MIRROR_RULES: FeatureRules = {
   validateBroker,
   validateConfigs,
   whyReadOnly,
+  validateDeletion,
   deletionRecords: mirrorDeletionRecords,
 }
 
@@ -46,6 +47,17 @@ function validateConfigs(image: MetadataImage, topic: string, after: ResourceCon
   const changed = [...configRecords(RESOURCE_TOPIC, topic, image.configs.ofTopic(topic) ?? new Map(), after)]
   const copied = changed.find(({ name }) => !isLocalConfig(name))
   return copied ? { code: ErrorCode.PolicyViolation, message: `${copied.name} follows the source. ${reason}` } : null
+}
+
+/** The topic's state is all that remembers to lift the fence, so without it neither site would take records. */
+function validateDeletion(image: MetadataImage, topic: string): ApiError | null {
+  const state = mirrorStateOf(image, topic)
+  if (state === null || !['promoting', 'mirroring', 'paused'].includes(state.phase)) return null
+  if (!dueFences(image).includes(image.topics.byName(topic)!.topicId)) return null
+  const message =
+    `A promotion has fenced ${topic} in ${state.source}. First call it off with \`millrace mirror resume ` +
+    `${state.source}\`, or end it with \`millrace mirror failover ${state.source}\`.`
+  return { code: ErrorCode.PolicyViolation, message }
 }
 
 function whyReadOnly(image: MetadataImage, topic: string): string | null {

@@ -113,6 +113,8 @@ export class PartitionCopy {
   loss: string | null = null
   /** The source has been seen to start at offset 0. If it starts later now, it has deleted records since. */
   hasSeenZeroStart = false
+  /** The rate limit holds the next fetch back for so long that the source's last known end says little. */
+  isHeldBack = false
 
   readonly #log: CopiedLog
   readonly #markerWatch: MarkerWatch
@@ -286,7 +288,7 @@ export class PartitionCopy {
 
     // Records that the source has deleted, or that are older than `fromMs`, will never be copied and do not count.
     const firstLackingOffset = Math.max(this.#log.highWatermark, this.#sourceStartOffset, this.#fromTimeOffset)
-    const isSourceEndUnknown = this.#sourceEndOffset < 0 || this.stopReason !== null
+    const isSourceEndUnknown = this.#sourceEndOffset < 0 || this.stopReason !== null || this.isHeldBack
 
     return {
       lagRecords: isSourceEndUnknown ? null : Math.max(0, this.#sourceEndOffset - firstLackingOffset),

@@ -87,8 +87,8 @@ async function unsettledAmong(topics: readonly ViewedTopic[], sites: Sites): Pro
 }
 
 /**
- * Resolves to the topics that a promotion would have to fence, and to why it could not. One that somebody else has
- * fenced is left out, so that a promotion that is called off does not lift that fence.
+ * Resolves to the topics that a promotion would have to fence, and to why it could not. Another cluster's fence is an
+ * obstacle: that cluster has taken the topic over, or may lift the fence again.
  */
 export async function rehearseFences(topics: readonly ViewedTopic[], sites: Sites) {
   const { link, local } = sites
@@ -107,7 +107,12 @@ export async function rehearseFences(topics: readonly ViewedTopic[], sites: Site
       trials.map((trial) => ({ ...trial, state: { ...trial.state, version: 0 } })),
       sites,
     )
-    return { names: namesOf(unfenced), obstacles: copies.map(({ name }) => `${name} is a mirror in ${link.name} too`) }
+    const taken = originals.filter(({ name, state }) => state.phase === 'fenced' && !dueNames.has(name))
+    const obstacles = [
+      ...copies.map(({ name }) => `${name} is a mirror in ${link.name} too`),
+      ...taken.map(({ name }) => `${name} is fenced there already, by another promotion or failover`),
+    ]
+    return { names: namesOf(unfenced), obstacles }
   } catch (error) {
     if (!(error instanceof RefusedError) || error.code !== ErrorCode.ClusterAuthorizationFailed) throw error
     return { names: [], obstacles: [firstLineOf(error)] }
@@ -150,6 +155,6 @@ async function changeSource(topics: readonly TopicChange[], { source, link }: Si
   const { errors, isStale } = await changeMirrors({ callController: (send) => source.callAnyBroker(send) }, { topics })
   if (errors.length === 0) return { isStale }
   if (!errors[0]!.includes('CLUSTER_AUTHORIZATION_FAILED')) throw new Error(errors[0])
-  const message = `the mirror's user needs Alter on the topics in ${link.name}, or on an older cluster as a whole`
+  const message = `the mirror's user needs Alter on the topics in ${link.name}, or on its cluster if that is not upgraded yet`
   throw Object.assign(new RefusedError(ErrorCode.ClusterAuthorizationFailed, null), { message })
 }

@@ -101,7 +101,7 @@ async function uploadAt(leader: number, request: UploadRequest, { nodeId, route,
 
 function refusalOf({ topic, partition, lack }: FinalUpload): string {
   return (
-    `Nothing is deleted, because the last records of ${topic}-${partition} could not be restored: ${lack}. ` +
+    `Nothing is deleted, because the last records of ${topic}-${partition} are not uploaded: ${lack}. ` +
     `Try again, or give them up with \`millrace config set --topic ${topic} remote.log.copy.disable=true ` +
     'local.retention.ms=-2 local.retention.bytes=-2`.'
   )

@@ -48,6 +48,9 @@ export class TierDeletions {
   readonly #marked = new Set<string>()
   #stored = Promise.resolve()
   #timer: NodeJS.Timeout | undefined
+  /** A topic has been deleted since the last pass began. */
+  #hasNewDeletion = false
+  #isPassing = false
   #isOpen = false
 
   constructor(options: TierDeletionsOptions) {
@@ -103,6 +106,12 @@ export class TierDeletions {
       this.#known.set(id, { topic: describeTopic(image, id, describeTravelling), deletedAtMs: null })
     for (const id of gone) this.#known.set(id, { ...this.#known.get(id)!, deletedAtMs: Math.floor(time.stampMs()) })
     if (tiered.length + gone.length > 0) this.#store()
+    // A restore may follow the deletion at once, and needs the mark in the store.
+    if (gone.length > 0) {
+      this.#hasNewDeletion = true
+      clearTimeout(this.#timer)
+      this.#timer = undefined
+    }
     this.#schedule(0)
   }
 
@@ -119,7 +128,7 @@ export class TierDeletions {
   }
 
   #schedule(delayMs: number): void {
-    if (this.#isOpen && [...this.#known.values()].some(({ deletedAtMs }) => deletedAtMs !== null))
+    if (this.#isOpen && !this.#isPassing && [...this.#known.values()].some(({ deletedAtMs }) => deletedAtMs !== null))
       this.#timer ??= setTimeout(() => this.#pass(), delayMs).unref()
   }
 
@@ -127,6 +136,8 @@ export class TierDeletions {
   async #pass(): Promise<void> {
     const { time, settings, relay } = this.#options
     let problem: string | null = null
+    this.#isPassing = true
+    this.#hasNewDeletion = false
     for (const [id, { topic, deletedAtMs }] of this.#known) {
       if (deletedAtMs === null) continue
       const isDue = time.expiryMs() - deletedAtMs >= settings['millrace.tier.delete.delay.ms']
@@ -147,6 +158,8 @@ export class TierDeletions {
     }
     this.problem = problem
     this.#timer = undefined
-    this.#schedule(Math.min(PASS_MS_MAX, Math.max(PASS_MS_MIN, settings['remote.log.manager.task.interval.ms'])))
+    this.#isPassing = false
+    const intervalMs = Math.min(PASS_MS_MAX, Math.max(PASS_MS_MIN, settings['remote.log.manager.task.interval.ms']))
+    this.#schedule(this.#hasNewDeletion ? 0 : intervalMs)
   }
 }

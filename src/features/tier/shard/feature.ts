@@ -4,6 +4,7 @@
 
 import { Lazy } from '../../../base/lib/lazy.ts'
 import type { ShardFeature } from '../../../server/shard/shard-feature.ts'
+import { routesOf } from '../../../storage/shard-storage/routes.ts'
 import type { TierReport } from '../service/contract.ts'
 import { totalOf } from '../service/contract.ts'
 import type { ConnectTier } from '../service/tier-port.ts'
@@ -41,6 +42,9 @@ export const tierOnShard: ShardFeature = {
     const calls: TierShardCalls = {
       report: () => parts.built?.report() ?? totalOf([]),
       async uploadRest(topics, timeoutMs) {
+        // A partition that has never had a record has no log yet, and would not be reported as done.
+        for (const route of topics?.flatMap((name) => routesOf(core.routes.topicByName(name))) ?? [])
+          core.routes.logOf(route)
         const chosen = topics && new Set(topics)
         return parts.built?.replicas.uploadRest((topic) => chosen?.has(topic) ?? true, timeoutMs) ?? []
       },

@@ -28,12 +28,14 @@ export class RegistryThread implements Service {
   url: string | null = null
   readonly #security: NodeSecurity
   readonly #thread: ServiceThread<RegistryApi, RegistryHost>
+  readonly #copiedEnd: RegistryHost['copiedEnd']
   #node: ServingNode | null = null
   #port: number
   #isServing = false
   #isClosed = false
 
-  constructor(security: NodeSecurity) {
+  constructor(security: NodeSecurity, copiedEnd: RegistryHost['copiedEnd']) {
+    this.#copiedEnd = copiedEnd
     this.#security = security
     this.#port = security.options.settings['millrace.schema.registry.listener']!.port
     this.#thread = new ServiceThread({
@@ -165,6 +167,7 @@ export class RegistryThread implements Service {
         if (pauseMs <= pauseMsMax) thread.quotas.charge(caller, QuotaKey.Produce, bytes)
         return pauseMs
       },
+      copiedEnd: this.#copiedEnd,
       newTopic: () => {
         const { partitionCount, replicationFactor, configs } = schemasTopic(
           settings,

@@ -4,10 +4,14 @@ import { contextOf } from './contexts.ts'
 import { HIGHEST_ID_KEY, isSameDefinition, type StoredRecord, type Version } from './records.ts'
 
 /**
- * Schemas may have been registered after the save. Their ids are skipped, so that their records are never read under a
- * new schema.
+ * The old cluster may have registered schemas after the save, or after a mirror's last copy. Their ids are skipped, so
+ * that their records are never read under a new schema.
  */
 const SKIPPED_IDS = 1000
+
+export function skipRecord(highestId: number): StoredRecord {
+  return { key: HIGHEST_ID_KEY, value: JSON.stringify({ id: highestId + SKIPPED_IDS }) }
+}
 
 /** Returns what has one meaning in the saved registry and another in the present one, or null. */
 export function conflictBetween(saved: readonly StoredRecord[], present: readonly StoredRecord[]): string | null {
@@ -27,8 +31,8 @@ export function conflictBetween(saved: readonly StoredRecord[], present: readonl
 /** Returns the records to append. A key that the present registry has stays as it is. */
 export function missingRecords(saved: readonly StoredRecord[], present: readonly StoredRecord[]): StoredRecord[] {
   const keys = new Set([HIGHEST_ID_KEY, ...present.map(({ key }) => key)])
-  const id = highestIdIn(saved) + SKIPPED_IDS
-  const skip = id > highestIdIn(present) ? [{ key: HIGHEST_ID_KEY, value: JSON.stringify({ id }) }] : []
+  const highestId = highestIdIn(saved)
+  const skip = highestId + SKIPPED_IDS > highestIdIn(present) ? [skipRecord(highestId)] : []
   return [...skip, ...saved.filter(({ key }) => !keys.has(key))]
 }
 
