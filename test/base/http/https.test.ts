@@ -114,7 +114,8 @@ test('the probes give their reasons only with the token, and closing the port en
 
 test('open connections outlast a new CA of clients, and end with the removal of one', async () => {
   const { key, cert } = authority.issue('port')
-  const [first, second] = [authority.issuer.cert, httpAuthority.issuer.cert]
+  const first = authority.issuer.cert
+  const second = httpAuthority.issuer.cert
   const trusting = (ca: string) => ({ key, cert, ca, requestCert: true, rejectUnauthorized: false })
   const listener = { host: '127.0.0.1', port: 0, tls: trusting(first), onRefused: () => undefined }
   const server = await serveHttp(listener, { connectionsMax: 8, keepAliveTimeout: 0 }, (_, response) => response.end())

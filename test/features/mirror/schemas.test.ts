@@ -58,7 +58,8 @@ test('promote refuses until the schemas follow, and until this cluster can valid
 })
 
 test('after a failover, no id is given that the source may have given too', async () => {
-  const [ofEast, ofWest] = [await newRegistry(), await newRegistry()]
+  const ofEast = await newRegistry()
+  const ofWest = await newRegistry()
   const { east, west } = await startSites({ east: ofEast.settings, west: ofWest.settings })
   await ofEast.register('orders-value', 'int')
   await west.ok('mirror start east --topics _schemas')
