@@ -208,10 +208,11 @@ test('schemas follow with their ids, the registry is read-only meanwhile, and it
   expect(await call('west', '/subjects/b/versions', 'long')).toMatchObject({ error_code: 42205 })
   await west.ok('mirror failover east --no-fence')
   expect(await call('east', '/subjects/lost/versions', 'string')).toMatchObject({ id: 2 })
-  expect(await call('west', '/subjects/b/versions', 'long')).toMatchObject({ id: 2 })
+  expect(await call('west', '/subjects/b/versions', 'long')).toMatchObject({ id: 1002 })
   await east.ok('mirror reverse west --discard')
   await expect.poll(() => call('east', '/subjects')).toEqual(['a', 'b'])
-  expect(await call('east', '/schemas/ids/2')).toMatchObject({ schema: '"long"' })
+  expect(await call('east', '/schemas/ids/1002')).toMatchObject({ schema: '"long"' })
+  expect(await call('east', '/schemas/ids/2')).toMatchObject({ error_code: 40403 })
 })
 
 /** Runs `overtake` just before or just after the next command first stores a change. */
