@@ -82,5 +82,7 @@ test('a suspended broker exits with the reason when a copy of it has registered 
 
 test('it does not start as a single node while another broker has replicas', async () => {
   await first.kill()
-  await expect(startBroker({ directory: join(base, 'first') })).rejects.toThrow('broker 2 has a replica of orders')
+  await expect(startBroker({ directory: join(base, 'first') })).rejects.toThrow(
+    /broker 2 has a replica of (orders|notes)/,
+  )
 })

@@ -75,11 +75,15 @@ export class ControllerPair {
       kraftVersion: 1,
       cluster,
     }
-    const records = Object.entries(levels).map(([name, featureLevel]) => ({
-      type: 'FeatureLevelRecord' as const,
-      name,
-      featureLevel,
-    }))
+    const records: Records = [
+      ...Object.entries(levels).map(([name, featureLevel]) => ({
+        type: 'FeatureLevelRecord' as const,
+        name,
+        featureLevel,
+      })),
+      // Only millrace takes the first producer id at random, so both begin after a first block.
+      { type: 'ProducerIdsRecord', brokerId: -1, brokerEpoch: -1, nextProducerId: 1000 },
+    ]
     await this.#kafka.do('replay', 0, ...records.map(recordText))
     this.#applyTheirs(records)
     const image = new MetadataImage()
@@ -225,6 +229,7 @@ export class ControllerPair {
       image: this.image,
       nodeId: 100,
       warn: () => undefined,
+      warnOnce: () => undefined,
       newUuid: () => ids.shift()!,
       internalTopics: new Map(),
       brokerConfigs: [],

@@ -22,6 +22,8 @@ const COMMAND_TESTS = ['cli/group', 'cli/remote']
 const EDITS: [path: string, before: RegExp, after: string][] = [
   // The directory of a broker in memory has another name, which no program knows.
   ['server/broker/embedded-broker.test.ts', /`\^millrace-/, `\`^${SCRATCH_PREFIX}`],
+  // This build's broker takes this build's form of the settings, which no program sees.
+  ['kit/test-broker.ts', /\.\.\/\.\.\/src(?=\/base\/config\/settings\.ts)/, join(ROOT, 'src')],
   // The pino transport stores a long line in parts.
   ['apps/engine/pino.test.ts', /const tooLong = .*?\n {4}\]\)/s, 'records.length = 1000'],
   // A reset changes all offsets or none, so it names only those that it can change.
