@@ -204,6 +204,8 @@ test('a follower that has copied an incomplete run goes on evicting', async () =
   await cluster.untilReplicas('events', [1, 2])
   await fill(await at(1), 450, 650)
   await until(() => segmentsOf(2).every((name) => Number.parseInt(name, 10) >= 500))
+  // The leader learns of the follower's upload in its next round, which may come after the follower's eviction.
+  await until(async () => (await consumeAt(1)).includes('100'))
   const lines = await consumeAt(1)
   expect(lines.slice(1, -1).map(Number)).toEqual([...numbers(0, 300), ...numbers(400, 650)])
   expect(lines.at(-1)).toContain('events-0: there is no record at offsets 300 to 399')
