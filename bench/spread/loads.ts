@@ -4,7 +4,9 @@ import { SHARE_STATE_TOPIC } from '../../src/base/model/ids.ts'
 import { initializeShareGroupStateApi } from '../../src/base/wire/generated/83-initialize-share-group-state.ts'
 import { throwIfError } from '../../src/client/client.ts'
 import { createTopics, metadataOf } from '../../test/kit/admin.ts'
+import { Client } from '../../test/kit/client.ts'
 import { allOf, ShareSession } from '../../test/kit/share-client.ts'
+import { endTransaction, initProducer, type Producer, write } from '../../test/kit/transaction-client.ts'
 import { retry } from '../../test/kit/until.ts'
 import { createTopic, withFirstNode } from '../compare/admin.ts'
 import { writeEvents } from '../compare/everyday.ts'
@@ -97,6 +99,32 @@ async function workers(server: Server, shards: number): Promise<Run> {
   }
 }
 
+/** Each producer has one partition, and commits one small batch after the other. */
+async function transactions(server: Server, shards: number): Promise<Run> {
+  const partitions = 8 * shards
+  await createTopic(server, TOPIC, { partitions })
+  const all: { readonly client: Client; producer: Producer }[] = []
+  for (let partition = 0; partition < partitions; partition++) {
+    const client = await Client.connect(server.ports[0]!)
+    all.push({ client, producer: await initProducer(client, `producer-${partition}`) })
+  }
+
+  return async (seconds) => {
+    const endMs = performance.now() + 1000 * seconds
+    let commits = 0
+    const commitAll = async (each: (typeof all)[number], partition: number) => {
+      for (; performance.now() < endMs; commits++) {
+        throwIfError((await write(each.client, each.producer, TOPIC, [[partition, 'record']]))[0]!)
+        const ended = await endTransaction(each.client, each.producer, true)
+        throwIfError(ended.errorCode)
+        each.producer = ended
+      }
+    }
+    await Promise.all(all.map(commitAll))
+    return commits
+  }
+}
+
 export const LOADS: Readonly<Record<string, Load>> = {
   single: producers('a record of 200 B in each request', (shards) => ({
     partitions: 12 * shards,
@@ -119,5 +147,6 @@ export const LOADS: Readonly<Record<string, Load>> = {
     batch: writeEvents(directory, 'gzip'),
   })),
   queue: { title: 'workers fetch and accept 100 jobs at a time', nodes: 1, shards: 8, prepare: workers },
+  transactions: { title: 'producers commit one record at a time', nodes: 1, shards: 8, prepare: transactions },
   cluster: producers('`own` on three nodes, with three replicas', own, 3),
 }
