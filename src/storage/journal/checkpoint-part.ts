@@ -28,6 +28,7 @@
 //           64  the transaction state must be rebuilt from the segments
 //          128  the row has damage, after any transaction state: see checkpoint-damage.ts
 //          256  compaction may have removed offsets
+//          The upper 16 bits count the log's moves between shards in this run.
 //
 // A part has version 1, version 2 if one of its rows has flag 8, version 3 with flag 32, or version 4 with flag 128. A
 // release that does not know these flags would take a gap for the log end, evicted records for deleted ones, or a
@@ -68,6 +69,7 @@ const FLAG_TIERED = 32
 const FLAG_STALE_TRANSACTIONS = 64
 const FLAG_DAMAGE = 128
 const FLAG_COMPACTED = 256
+const MOVE_COUNT_SHIFT = 16
 const KEPT_LENGTH_BYTES = 4
 /** The offset of the batches in a row that has nothing else. */
 const BARE_BYTES = ROW_BYTES + KEPT_LENGTH_BYTES
@@ -187,7 +189,8 @@ export function encodeRow(view: DataView, start: number, row: PartitionCheckpoin
     (row.wasCompacted ? FLAG_COMPACTED : 0) |
     (row.isTiered ? FLAG_TIERED : 0) |
     (row.hasStaleTransactions ? FLAG_STALE_TRANSACTIONS : 0) |
-    (row.damage === undefined ? 0 : FLAG_DAMAGE)
+    (row.damage === undefined ? 0 : FLAG_DAMAGE) |
+    ((row.moveCount ?? 0) << MOVE_COUNT_SHIFT)
   view.setUint32(start + 88, flags, true)
   let at = start + ROW_BYTES
   for (const fingerprint of row.fingerprints ?? []) {
@@ -383,6 +386,7 @@ function decodeRow(view: DataView, start: number, topicId: string, partition: nu
     leaderEpochs: [],
     producers: [],
   }
+  if (flags >>> MOVE_COUNT_SHIFT !== 0) row.moveCount = flags >>> MOVE_COUNT_SHIFT
   if ((flags & FLAG_WALKED) !== 0) row.isWalked = true
   if ((flags & FLAG_SPARSE) !== 0) row.isSparse = true
   if ((flags & FLAG_COMPACTED) !== 0) row.wasCompacted = true

@@ -6,6 +6,8 @@ import type { TransactionalProducer } from '../log/producers/transactions.ts'
 /** No segment is so short, so this says that a segment has records, and that its size is unknown. */
 export const UNKNOWN_SIZE = 1
 
+export const MOVE_COUNTS = 1 << 16
+
 export interface SealedSegment {
   readonly baseOffset: number
   readonly bytes: number
@@ -25,6 +27,8 @@ export interface PartitionCheckpoint {
   wasCompacted?: true
   /** Its log start may be only the local one: see storage/log/tier-state.ts. */
   isTiered?: true
+  /** The number of times that the log has changed its shard in this run, modulo `MOVE_COUNTS`. It is absent for 0. */
+  moveCount?: number
   logStartOffset: number
   /** All records before this offset are in fsynced segments. */
   drainedOffset: number
@@ -54,4 +58,9 @@ export interface PartitionCheckpoint {
   hasStaleTransactions?: true
   /** Batches after the drained offset that exist only in this row. They were recovered from the last run's journal. */
   kept?: Uint8Array
+}
+
+/** Two shards have a row of a log while it moves between them. Returns whether `row` is that of the new shard. */
+export function supersedes(row: PartitionCheckpoint, other: PartitionCheckpoint): boolean {
+  return (other.moveCount ?? 0) !== ((row.moveCount ?? 0) + 1) % MOVE_COUNTS
 }

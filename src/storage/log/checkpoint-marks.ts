@@ -25,6 +25,8 @@ export class CheckpointMarks {
    * would take the new files for damage. Call `PartitionLog.beforeRowChange` before a change.
    */
   listedFrom = 0
+  /** See `PartitionCheckpoint`. */
+  moveCount = 0
 
   /** The base offset of the segment in which the last durable row ends. The row knows earlier segments by name only. */
   get durableOffset(): number {

@@ -54,11 +54,23 @@ interface Producer {
 /** `check` returns this, SEQUENCE_DUPLICATE or a Kafka error code. */
 export const SEQUENCE_OK = 0
 
+/** The whole state as plain data, in which it goes to another shard. */
+export type ProducersCopy = Map<number, Producer>
+
 export class ProducerState {
-  readonly #producers = new Map<number, Producer>()
+  readonly #producers: Map<number, Producer>
   /** The base offset and timestamp of the original batch, after `check` has found a duplicate. */
   duplicateOffset = -1
   duplicateTimestamp = -1
+
+  constructor(copy: ProducersCopy = new Map()) {
+    this.#producers = copy
+  }
+
+  /** The copy must be posted before the state changes, because it shares objects with it. */
+  copy(): ProducersCopy {
+    return this.#producers
+  }
 
   get size(): number {
     return this.#producers.size

@@ -150,6 +150,7 @@ export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): Partitio
   if (segment !== log.segments[0] || checkpointRow.segmentBytes > 0)
     checkpointRow.fingerprints = fingerprintsOf(log, segment, checkpointRow.segmentBytes)
   if (log.damage !== null && !log.damage.isEmpty) checkpointRow.damage = log.damage.stored
+  if (log.checkpoint.moveCount > 0) checkpointRow.moveCount = log.checkpoint.moveCount
   if (log.wasCompacted) checkpointRow.wasCompacted = true
   if (isWalked(log)) checkpointRow.isWalked = true
   if (log.isSparse) checkpointRow.isSparse = true

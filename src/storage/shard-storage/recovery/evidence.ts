@@ -5,7 +5,7 @@ import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Checkpoint } from '../../journal/checkpoint.ts'
-import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
+import { type PartitionCheckpoint, supersedes } from '../../journal/checkpoint-row.ts'
 import type { JournalReader } from '../../journal/journal-reader.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import type { PartitionOffset } from '../disk/offset-checkpoint.ts'
@@ -55,7 +55,10 @@ export async function gatherEvidence(replay: Replay, surroundings: Surroundings)
 export function rowsOf(checkpoints: readonly Checkpoint[]): PartitionMap<PartitionCheckpoint> {
   const rows = new PartitionMap<PartitionCheckpoint>()
   for (const { partitions } of checkpoints) {
-    for (const checkpointRow of partitions) rows.set(checkpointRow.topicId, checkpointRow.partition, checkpointRow)
+    for (const row of partitions) {
+      const other = rows.get(row.topicId, row.partition)
+      if (other === undefined || supersedes(row, other)) rows.set(row.topicId, row.partition, row)
+    }
   }
   return rows
 }
