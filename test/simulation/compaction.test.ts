@@ -209,15 +209,15 @@ test("a log that moves to another shard is not compacted while its old shard's c
   const node = await newNode(disk, 2, 1, history)
   await load(node, history, seededRandom(6), 200)
   const { shard } = node.shards[0]!.routes.topicByName('durable')!.partitions[0]!
-  const giver = node.shards[shard]!.changes
-  const release = giver.releasePartitions.bind(giver)
+  const giver = node.shards[shard]!.logs.moves
+  const release = giver.release.bind(giver)
   let mayRelease = (): void => undefined
   const released = new Promise<void>((resolve) => (mayRelease = resolve))
   let isTaken = false
-  giver.releasePartitions = async (taken) => {
+  giver.release = async (...given) => {
     isTaken = true
     await released
-    await release(taken)
+    await release(...given)
   }
 
   const moved = node.move('durable', 0, 1 - shard)

@@ -24,7 +24,7 @@ import type { IsrChange } from '../../src/cluster/replication/isr-tracker.ts'
 import type { ProduceCall } from '../../src/server/api/00-produce.ts'
 import { openGate } from '../../src/server/api/gate.ts'
 import type { DeletionResult, OffsetResult } from '../../src/server/api/owner-calls.ts'
-import { movePartitions } from '../../src/server/broker/scaling/partition-mover.ts'
+import { BRIEF_WAIT_MS, movePartitions } from '../../src/server/broker/scaling/partition-mover.ts'
 import { ShardScaler, type ShardThreads } from '../../src/server/broker/scaling/shard-scaler.ts'
 import { surveyLastRun } from '../../src/server/broker/threads/last-run-survey.ts'
 import { clientsOf } from '../../src/server/net/clients.ts'
@@ -352,12 +352,11 @@ export class SmallNode {
     await scaler.keep(directory, count - 1)
     const partitions = await this.#threads[from]!.changes.weighByFill()
     const to = (i: number) => scaler.stayingIn(directory)[i % (count - 1)]!
-    this.#moves += (
-      await scaler.move(
-        partitions.map((each, i) => ({ ...each, from, to: to(i) })),
-        1000,
-      )
-    ).length
+    const obstacles = await scaler.move(
+      partitions.map((each, i) => ({ ...each, from, to: to(i) })),
+      2,
+    )
+    this.#moves += obstacles.filter((obstacle) => obstacle === null).length
     const hasEnded = (await scaler.endEmpty(directory)).length > 0
     if (hasEnded) this.#endedShards++
     else await scaler.keep(directory, count)
@@ -593,18 +592,19 @@ export class SmallNode {
 
   /** Moves these partitions to those shards at once. Resolves to the number that have moved. */
   async moveAll(topic: string, targets: readonly (readonly [partition: number, to: number])[]): Promise<number> {
-    const { image, partitions, isInternal } = this.shards[0]!.routes.topicByName(topic)!
+    const { image, partitions } = this.shards[0]!.routes.topicByName(topic)!
     const moves = targets
       .map(([partition, to]) => ({
         topicId: image.topicId,
         partition,
-        isInternal,
         from: partitions[partition]!.shard,
         to,
       }))
       .filter(({ from, to }) => from !== to)
-    const shards = new Map(this.shards.map(({ changes }, index) => [index, changes]))
-    const { length } = moves.length === 0 ? [] : await movePartitions(shards, moves)
+    if (moves.length === 0) return 0
+    const options = { files: 'shared', waitMsMax: BRIEF_WAIT_MS } as const
+    const obstacles = await movePartitions(new Map(this.shards.entries()), moves, options)
+    const { length } = obstacles.filter((obstacle) => obstacle === null)
     this.#moves += length
     return length
   }

@@ -112,7 +112,7 @@ export const LIMITS = {
    */
   directCheckpointBytes: 2048 * MIB,
   segmentCheckpointMs: 60_000,
-  /** A shard gives this many partitions away at once. Their producers wait until all have arrived. */
+  /** A shard takes at most this many partitions at once. Their producers wait until all have arrived. */
   partitionsMovedMax: 64,
   /** A spread looks at this many of a shard's busiest partitions. */
   partitionsWeighedMax: 4096,

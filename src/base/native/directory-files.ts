@@ -5,6 +5,7 @@
 import { constants } from 'node:fs'
 import { errnoName, errnoOf } from '../lib/errno.ts'
 import { type FileCalls, type FileStatus, nodeFiles } from '../lib/file-calls.ts'
+import { setImmediate } from '../lib/timers.ts'
 import type { Native } from './contract.ts'
 import * as kind from './file-contract.ts'
 
@@ -127,8 +128,9 @@ class ThreadedFiles implements FileCalls {
     detail: number | Uint8Array = 0,
   ): Promise<Outcome> {
     const ticket = ++this.#lastTicket
+    // Node passes on up to a thousand results without polling. A chain of calls would keep the sockets waiting so long.
     this.#threads ??= this.#create(THREADS_MAX, (ticket, result, details) =>
-      this.#inFlight.get(ticket)!.onDone({ result, details }),
+      setImmediate(this.#inFlight.get(ticket)!.onDone, { result, details }),
     )
     const isSubmitted = this.#threads.submit(ticket, operation, file, argument, detail)
     const outcome = isSubmitted

@@ -115,7 +115,7 @@ export const COUNTER_NAMES = [
   'shareSessions',
   /** A gauge: see server/shard/changes/fill.ts. */
   'fill',
-  /** The partitions that the shard has given to other shards of its log directory. */
+  /** The partitions that the shard has given to other shards. */
   'partitionsMoved',
   /** These count the records of share groups. */
   'shareAcquiredRecords',

@@ -44,11 +44,6 @@ export class CoordinatorMemory {
     return this.#heldBytes
   }
 
-  /** The share of the shard's limit that this account takes. */
-  get fill(): number {
-    return this.#heldBytes / this.#bytesMax
-  }
-
   /** Names the principal whose request the present step serves, or null. */
   actFor(user: string | null): void {
     this.#shard.#user = user

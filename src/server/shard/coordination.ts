@@ -4,7 +4,7 @@ import { Pieces } from '../../base/memory/pieces.ts'
 import { SHARE_STATE_TOPIC } from '../../base/model/ids.ts'
 import { RecordBatchBuilder } from '../../base/wire/record-batch-builder.ts'
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
-import { CoordinatorRequests, type CoordinatorRequestsOptions } from './coordinators/coordinator-requests.ts'
+import { CoordinatorRequests } from './coordinators/coordinator-requests.ts'
 import { Coordinators, type CoordinatorsOptions } from './coordinators/coordinators.ts'
 import type { GroupCoordinator } from './coordinators/group-coordinator.ts'
 import { GroupCoordinators, type GroupCoordinatorsOptions } from './coordinators/group-coordinators.ts'
@@ -27,7 +27,6 @@ export interface CoordinationOptions
     Pick<GroupCoordinatorsOptions, 'authorizer' | 'shareStates' | 'groupPolicies'>,
     Pick<TransactionsOptions, 'logs' | 'takeProducerId' | 'trustedMs' | 'defersTransaction'>,
     Pick<ShareCoordinatorsOptions, 'onShareCoordinator'>,
-    Pick<CoordinatorRequestsOptions, 'moving'>,
     Pick<MarkerWritesOptions, 'sync'>,
     Pick<LocalBrokerOptions, 'callOwner' | 'requestPolicies' | 'awaitMetadata'> {
   produces: Pick<Produces, 'append' | 'appendInternal' | 'awaitCommitted' | 'verifyTransaction'>

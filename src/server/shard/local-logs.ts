@@ -172,8 +172,9 @@ export class LocalLogs {
       fileChanges,
       entries,
       checkpoint: () => this.storage.checkpointAgain(),
+      storeLogStarts: shard.storeLogStarts,
+      storeCleanOffsets: shard.storeCleanOffsets,
       nowMs: () => clock.nowMs(),
-      wallMs: () => clock.wallMs(),
     })
     this.starts = new LogStarts({
       advanceTierStart: (log, offset) => this.tier().advanceStart(log, offset),

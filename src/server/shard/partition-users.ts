@@ -1,5 +1,5 @@
-// Stops and resumes the parts of a shard that use partitions, when those go to another shard. A coordinator is dropped
-// here, and loaded again from its log on the new shard.
+// Stops and resumes the parts of a shard that use partitions, when those go to another shard. The partition of a
+// coordinator does that only to change its disk. The coordinator is then dropped here, and loaded again there.
 //
 // Owner: the shard.
 import { TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
@@ -7,11 +7,6 @@ import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import type { MovingPartitions } from './moving-partitions.ts'
 import type { ShardParts } from './shard-parts.ts'
 
-/**
- * A move waits this long for the writes in flight, unless it knows that they need longer. After that a partition stays
- * where it is.
- */
-export const BRIEF_WAIT_MS = 200
 const POLL_MS = 2
 /** Moves are seconds apart, so a second measurement is nearly always whole. */
 const MEASUREMENTS_MAX = 3
@@ -26,7 +21,7 @@ export class PartitionUsers {
   }
 
   /** Stops the appends and the coordinators. Resolves to the partitions that still have an append in flight. */
-  hold(routes: readonly PartitionRoute[], waitMsMax = BRIEF_WAIT_MS): Promise<ReadonlySet<PartitionRoute>> {
+  hold(routes: readonly PartitionRoute[], waitMsMax: number): Promise<ReadonlySet<PartitionRoute>> {
     const { coordination, replication, shareGroups } = this.#shard
     const busy = this.#moving.hold(routes, waitMsMax)
     for (const route of routes) {
@@ -38,18 +33,13 @@ export class PartitionUsers {
   }
 
   /** Waits for markers and the writes of queues. Resolves to the partitions whose logs nothing changes any more. */
-  async whenIdle(routes: readonly PartitionRoute[], waitMsMax = BRIEF_WAIT_MS): Promise<ReadonlySet<PartitionRoute>> {
+  async whenIdle(routes: readonly PartitionRoute[], waitMsMax: number): Promise<ReadonlySet<PartitionRoute>> {
     const { core, replication, features } = this.#shard
     await Promise.all(routes.map(({ log }) => log && features.whenIdle(log)))
     const isIdle = (route: PartitionRoute) => this.#isIdle(route)
     for (let waitedMs = 0; !routes.every(isIdle) && waitedMs < waitMsMax; waitedMs += POLL_MS)
       await core.clock.sleep(POLL_MS)
     return new Set(replication?.followers?.isChanging === true ? [] : routes.filter(isIdle))
-  }
-
-  /** The log is about to close here. As at a change of its leader, its acquired records will be delivered again. */
-  onLeaving(route: PartitionRoute): void {
-    this.#shard.shareGroups.built?.shares.partitions.onLeaving(route)
   }
 
   /** The routes name their owners, whether or not those have changed. */
@@ -61,13 +51,11 @@ export class PartitionUsers {
     for (const { topic, partition } of routes) coordination.coordinators.partitionChanged(topic.image, partition)
   }
 
-  /** Takes a measurement of the partitions or their groups at a time when none of them is between two shards. */
+  /** Takes a measurement of the partitions at a time when none of them is between two shards. */
   async betweenMoves<Result>(measure: () => Result | Promise<Result>): Promise<Result> {
-    const { core, coordination } = this.#shard
     const moving = this.#moving
-    const isLoading = () => coordination.coordinators.loading.some((route) => moving.isUnsettled(route))
     for (let count = 1; ; count++) {
-      while (moving.routes.length > 0 || isLoading()) await core.clock.sleep(POLL_MS)
+      await moving.whenMoved()
       const { moveCount } = moving
       const result = await measure()
       if (moving.moveCount === moveCount || count === MEASUREMENTS_MAX) return result

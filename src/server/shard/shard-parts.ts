@@ -120,7 +120,7 @@ export abstract class ShardParts {
   #listParts(): void {
     const { core, logs, replication, reading, coordination } = this
     const shareGroups = this.shareGroups.built
-    const fill = core.shardsMax > 1 ? fillGauge(core, coordination.coordinators) : undefined
+    const fill = core.shardsMax > 1 ? fillGauge(core) : undefined
     const parts = [
       shareGroups?.parts,
       coordination.coordinators,
@@ -255,7 +255,6 @@ export abstract class ShardParts {
     const { storage, manager, upkeep } = this.logs
     return assembleCoordination(this.core, {
       produces: this.produces,
-      moving: this.moving,
       callOwner: this.reading.ownerCalls.call,
       awaitMetadata: (isKnown) => this.reading.metadataWaits.until(isKnown),
       scan: new BatchScan(storage.drainer, storage.files, this.core.holds, storage.fileChanges),

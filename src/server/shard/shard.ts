@@ -20,16 +20,13 @@ import { ShardParts } from './shard-parts.ts'
 
 export class Shard extends ShardParts {
   readonly #users = new PartitionUsers(this, this.moving)
-  /** The steps by which partitions move within the log directory, and by which shards begin and end. */
+  /** The steps by which partitions move, and by which shards begin and end. */
   readonly changes: ChangingShard = new ShardChanges(this, this.#users)
-  /** The steps by which a partition goes to another log directory. */
+  /** The steps by which a partition is copied to another log directory. */
   readonly relocation: RelocatingShard = new ShardRelocation({
-    ...this.options,
     ...this.core,
     copyDisk: this.options.env.disk,
     logs: this.logs,
-    features: this.features,
-    users: this.#users,
   })
 
   /** See `PartitionUsers`. */

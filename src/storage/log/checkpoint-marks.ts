@@ -6,7 +6,6 @@
 export class CheckpointMarks {
   /** The number of the last snapshot that has the log's row. */
   #snapshot = 0
-  #wasTruncated = false
   /** The last snapshot whose row does not say yet that offsets may be missing. */
   #snapshotBeforeSparse = -1
   #rowOffset = 0
@@ -27,6 +26,8 @@ export class CheckpointMarks {
   listedFrom = 0
   /** See `PartitionCheckpoint`. */
   moveCount = 0
+  /** Recovery may need a journal entry that truncates or voids the partition. */
+  isTruncatedInJournal = false
 
   /** The base offset of the segment in which the last durable row ends. The row knows earlier segments by name only. */
   get durableOffset(): number {
@@ -41,11 +42,6 @@ export class CheckpointMarks {
   /** Recovery would keep all intact batches of the log's segments, by the durable row and by one in flight. */
   get hasWalkedRow(): boolean {
     return this.#hasWalkedRow
-  }
-
-  /** The log was truncated since it was opened. */
-  get wasTruncated(): boolean {
-    return this.#wasTruncated
   }
 
   /**
@@ -99,7 +95,7 @@ export class CheckpointMarks {
 
   /** The log was truncated, and its last segment now begins at `segmentBaseOffset`. */
   onTruncated(segmentBaseOffset: number): void {
-    this.#wasTruncated = true
+    this.isTruncatedInJournal = true
     this.#isTakenRowValid = false
     this.#hasValidRow = false
     this.#isRowWalked = false

@@ -52,6 +52,8 @@ export type DamageEvent =
   | { readonly type: 'searched'; readonly isLost: boolean }
   | { readonly type: 'loss-accepted' }
 
+export type DamageCopy = Pick<Damage, 'stored' | 'segments'>
+
 export type ReadonlyDamage = Omit<Damage, 'apply'>
 
 export class Damage {
@@ -71,6 +73,16 @@ export class Damage {
     }
     damage.#refetchOffset = stored.refetchOffset
     damage.#requiredEnd = stored.requiredEnd
+    return damage
+  }
+
+  /** Unlike the stored form, a copy has the absent segments and the faults. */
+  static from({ stored, segments }: DamageCopy): Damage {
+    const damage = Damage.of(stored)
+    for (const [baseOffset, bad] of segments) {
+      if (bad.state === 'absent') damage.apply({ type: 'segment-absent', offsets: bad.offsets, fault: bad.fault })
+      else damage.#segments.set(baseOffset, bad)
+    }
     return damage
   }
 

@@ -48,6 +48,9 @@ const CALM_SHARE = 0.5
 /** The number of points in time that are tracked within `HoldLimits.ms`. */
 const MOMENTS_MAX = 64
 
+/** A hold as plain data. All threads read the same monotonic clock, so its times are valid on another shard. */
+export type HoldCopy = ReturnType<RetentionHold['copy']>
+
 export class RetentionHold {
   readonly #log: HeldLog
   readonly #segments = new Held()
@@ -61,6 +64,27 @@ export class RetentionHold {
 
   constructor(log: HeldLog) {
     this.#log = log
+  }
+
+  copy() {
+    return {
+      segments: { ...this.#segments },
+      tombstones: { ...this.#tombstones },
+      limitedOffset: this.#limitedOffset,
+      unlimitedOffsets: this.#unlimitedOffsets,
+      unlimitedBytes: this.unlimitedBytes,
+      isAlarmed: this.#isAlarmed,
+    }
+  }
+
+  /** Goes on where the hold on another shard has ended. */
+  resume(copy: HoldCopy): void {
+    Object.assign(this.#segments, copy.segments)
+    Object.assign(this.#tombstones, copy.tombstones)
+    this.#limitedOffset = copy.limitedOffset
+    this.#unlimitedOffsets = copy.unlimitedOffsets
+    this.unlimitedBytes = copy.unlimitedBytes
+    this.#isAlarmed = copy.isAlarmed
   }
 
   /** The committed offset of the slowest group; 0 while it has none, or it is unknown. */
@@ -187,11 +211,11 @@ export class TombstoneHold implements TombstoneReport {
 class Held {
   bytes = 0
   /** Each moment holds the offsets from the moment before up to `endOffset`, since `sinceMs`. Both grow. */
-  readonly #moments: { endOffset: number; readonly sinceMs: number }[] = []
+  readonly moments: { endOffset: number; readonly sinceMs: number }[] = []
 
   /** Holds everything before `endOffset` from now on, unless it is held already. */
   hold(endOffset: number, { ms }: HoldLimits, nowMs: number): void {
-    const moments = this.#moments
+    const { moments } = this
     while (moments.length > 1 && moments.at(-2)!.endOffset >= endOffset) moments.pop()
     const last = moments.at(-1)
     const isKnown = last !== undefined && (last.endOffset >= endOffset || nowMs - last.sinceMs < ms / MOMENTS_MAX)
@@ -201,17 +225,17 @@ class Held {
 
   /** Releases everything before `offset`. */
   release(offset: number): void {
-    while (this.#moments.length > 0 && this.#moments[0]!.endOffset <= offset) this.#moments.shift()
-    if (this.#moments.length === 0) this.bytes = 0
+    while (this.moments.length > 0 && this.moments[0]!.endOffset <= offset) this.moments.shift()
+    if (this.moments.length === 0) this.bytes = 0
   }
 
   /** Everything before the returned offset was held for too long. */
   overdueOffset({ ms }: HoldLimits, nowMs: number): number {
-    return this.#moments.findLast(({ sinceMs }) => nowMs - sinceMs >= ms)?.endOffset ?? 0
+    return this.moments.findLast(({ sinceMs }) => nowMs - sinceMs >= ms)?.endOffset ?? 0
   }
 
   usedShare(limits: HoldLimits, nowMs: number): number {
-    const oldest = this.#moments[0]
+    const oldest = this.moments[0]
     if (oldest === undefined) return 0
     return Math.max(this.bytes / limits.bytes, (nowMs - oldest.sinceMs) / limits.ms)
   }

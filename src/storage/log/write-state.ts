@@ -7,6 +7,8 @@ import { RecentWrites } from './recent-writes.ts'
 /** V8 still keeps this time as a small integer. */
 const LONG_AGO_SECONDS = -(2 ** 29)
 
+export const READ_COUNT_MASK = 2 ** 30 - 1
+
 export class WriteState {
   #isBusy = false
   /** Null until a batch goes straight to a segment. */
@@ -16,6 +18,8 @@ export class WriteState {
   #readAtSeconds = LONG_AGO_SECONDS
   #wasReadByFollower = false
   #followerReadAtSeconds = LONG_AGO_SECONDS
+  /** Counts the consumers' reads. It wraps, so that V8 keeps it as a small integer. */
+  readCount = 0
 
   /** A direct write is in flight or about to start. Batches that are appended meanwhile gather for the next one. */
   get isBusy(): boolean {
@@ -25,6 +29,7 @@ export class WriteState {
   /** A consumer has asked for records. */
   onRead(): void {
     this.#wasRead = true
+    this.readCount = (this.readCount + 1) & READ_COUNT_MASK
   }
 
   secondsSinceRead(nowSeconds: number): number {

@@ -335,6 +335,7 @@ export class LogManager implements ImageListener {
     const log = new PartitionLog(this.identityOf(route), idWords, config, state, rolls, rows)
     log.policies = policies
     log.traffic = trafficOf(route.topic)
+    log.checkpoint.isTruncatedInJournal = this.removals.hasVoided
     this.#roles.onOpened(log, image.partitions[route.partition]!, highWatermark)
     route.log = log
     this.#logs.add(log)

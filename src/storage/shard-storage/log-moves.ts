@@ -1,35 +1,29 @@
-// Moves logs between the shards of one log directory. Nothing is appended to them meanwhile: see
-// server/shard/moving-partitions.ts.
+// Moves logs between shards. From step 1 to step 3 nothing is appended to them: see server/shard/moving-partitions.ts.
 //
-// Owner: the shard. The steps, on both shards:
+// Owner: the shard. The *giver* has the log, and the *taker* gets it.
 //
-//   1. The old shard drains the log into fsynced segments, and describes it in a checkpoint row.
-//   2. The new shard opens the log from that row, as recovery would, and writes the row to a durable checkpoint.
-//   3. The old shard writes a durable checkpoint without the log.
-//   4. The new shard appends, and may change the log's files. A compaction before step 3 would belie the old row.
+//   1. Freeze.   The giver drains the log into fsynced segments, and describes it.
+//   2. Take.     The taker opens the log from that, and writes its row to a durable checkpoint.
+//   3. Give.     The giver closes the log, and the taker appends.
+//   4. Release.  The giver writes a durable checkpoint without the log. Only then may the taker change the log's files.
 //
-// So recovery finds a row after a crash at any step. It finds two only while they are equal, and every batch that no
-// row covers is in the journal of one shard. Batches that remain in the old shard's journal are in segments too, and
-// recovery skips them.
+// So recovery finds a row after a crash at any step. Of two rows it takes the taker's, which counts one move more.
+// Batches that remain in the giver's journal are in segments too, and recovery skips them.
 //
-// A replica may be truncated, and recovery orders truncations and batches only within one journal. So in a cluster,
-// step 1 lasts until recovery needs none of the log's entries in the old shard's journal.
+// Recovery orders truncations and batches only within one journal. So the giver's journal has no truncation of the log
+// after step 1, and nothing at all after step 4 if the log may be truncated later.
 
-import type { Disk } from '../../base/lib/env.ts'
-import type { ArenaView } from '../../base/memory/arena.ts'
-import type { Native } from '../../base/native/contract.ts'
-import type { PartitionCheckpoint } from '../journal/checkpoint-row.ts'
-import type { Arrivals } from '../log/arrivals.ts'
+import { forEachLimited } from '../../base/lib/limited.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
+import { describeLog, type MovedLog, resumeLog, stateOfMoved } from '../log/moved-log.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { indexTurns } from '../log/segment/index-turns.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
-import { rowOf } from './checkpoint/row-changes.ts'
 import type { FileChanges } from './disk/file-changes.ts'
 import type { LogDirectories } from './disk/log-directories.ts'
+import type { OffsetChange } from './disk/offset-checkpoint.ts'
 import type { LogManager } from './log-manager.ts'
-import { keepsOffline } from './recovery/log-opener.ts'
-import { recoverLog } from './recovery/log-recovery.ts'
+import { BUSY, DAMAGED, FULL, type Obstacle, UNCOMMITTED, UNSETTLED } from './obstacles.ts'
 import type { SleepingLogs } from './recovery/sleeping-logs.ts'
 import type { PartitionRoute, Routes } from './routes.ts'
 import type { DirectWrites } from './write/direct-writes.ts'
@@ -38,28 +32,18 @@ import type { JournalEntryWriter } from './write/journal-entry-writer.ts'
 
 /** The first checkpoint may be slow only because it has much to fsync. */
 const CHECKPOINTS_TRIED = 3
+/** A shard has four threads for fsyncs, and these keep them busy. */
+const LOGS_AT_ONCE = 64
 
-/** The state from which the new shard opens a log. Plain data, which is posted between threads. */
-export interface MovedLog {
-  readonly checkpointRow: PartitionCheckpoint
-  readonly cleanOffset: number
-  readonly arrivals: Arrivals
-}
-
-/** A log that is drained, and whose files nothing changes until it is released or thawed. */
-export interface FrozenLog {
-  readonly route: PartitionRoute
-  readonly log: PartitionLog
-  /** Ends the turn among the changes of the log's files. */
-  readonly endTurn: () => void
-}
+/**
+ * Where the taker finds the files. `shared`: both shards have one log directory. `copied`: its directory has a copy.
+ * `displaced`: an operator has moved them there. That is found at a start, before the journals open.
+ */
+export type MovedFiles = 'shared' | 'copied' | 'displaced'
 
 export interface LogMovesOptions {
   /** See `ShardOptions`. */
   hasFollowers: boolean
-  disk: Disk
-  native: Pick<Native, 'crc32c' | 'evictFile'>
-  arenas: readonly ArenaView[]
   manager: LogManager
   routes: Routes
   directories: LogDirectories
@@ -77,96 +61,62 @@ export interface LogMovesOptions {
   endCleaning: (log: PartitionLog) => Promise<void>
   /** Resolves to whether the disk has room for what the journal has. */
   mayDrain: () => Promise<boolean>
+  storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
+  storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
   nowMs: () => number
-  wallMs: () => number
 }
 
 export class LogMoves {
   readonly #options: LogMovesOptions
+  /** Each of these ends the turn that a move has among the changes of a log's files. */
+  readonly #turns = new Map<PartitionLog, () => void>()
 
   constructor(options: LogMovesOptions) {
     this.#options = options
   }
 
-  /**
-   * Drains the logs that are about to leave while they still take records. Resolves to whether a checkpoint finishes
-   * within `checkpointMsMax` then, since producers wait for two or three during a move. The trial also writes whatever
-   * would make those slow.
-   */
-  async prepare(leaving: readonly PartitionRoute[], checkpointMsMax: number): Promise<boolean> {
-    const { routes, sleeping, drainer, checkpoint, passJournal, mayDrain, nowMs } = this.#options
-    if (!(await mayDrain())) return false
-    const logs = leaving.flatMap((route) => (sleeping.has(route) ? routes.logOf(route) : route.log) ?? [])
-    await drainer.drainInTurns(logs.filter(({ tail, isClosed }) => tail !== null && !isClosed))
-    if (this.#mustPassJournal(logs)) await passJournal()
+  /** A giver does most of step 1 while the logs still take records. */
+  async prepareToGive(leaving: readonly PartitionRoute[]): Promise<Obstacle | null> {
+    const { routes, sleeping, drainer, endCleaning, mayDrain } = this.#options
+    if (!(await mayDrain())) return FULL
+    const logs = leaving
+      .flatMap((route) => (sleeping.has(route) ? routes.logOf(route) : route.log) ?? [])
+      .filter(({ isClosed, damage }) => !isClosed && damage === null)
+    await Promise.all(logs.map(endCleaning))
+    await this.#passTruncations(logs)
+    await drainer.drainInTurns(logs.filter(({ tail }) => tail !== null))
+    await forEachLimited(logs, LOGS_AT_ONCE, (log) => drainer.syncLog(log))
+    return null
+  }
+
+  /** Producers wait for the checkpoint of step 2. So a taker tries one, which also writes what would make that slow. */
+  async prepareToTake(checkpointMsMax: number): Promise<Obstacle | null> {
+    const { checkpoint, mayDrain, nowMs } = this.#options
+    if (!(await mayDrain())) return FULL
     for (let i = 0; i < CHECKPOINTS_TRIED; i++) {
       const startedMs = nowMs()
       await checkpoint()
-      if (nowMs() - startedMs <= checkpointMsMax) return true
+      if (nowMs() - startedMs <= checkpointMsMax) return null
     }
-    return false
+    return { reason: `the disk is the limit: a checkpoint takes over ${checkpointMsMax} ms`, isFinal: false }
   }
 
-  /** Returns whether another shard could open the partition as it is here. */
-  mayMove(route: PartitionRoute): boolean {
+  /** Returns null if another shard could go on with the partition as it is here. */
+  obstacleOf(route: PartitionRoute): Obstacle | null {
     const { manager, sleeping, fileChanges } = this.#options
-    const { log, topic, partition } = route
-    if (manager.isRemoving(manager.identityOf(route))) return false
-    if (log === null) return !sleeping.has(route)
+    const { log } = route
+    if (manager.isRemoving(manager.identityOf(route))) return BUSY
+    if (log === null) return sleeping.has(route) ? BUSY : null
+    if (log.damage !== null) return DAMAGED
     // A change of its files may take long, because the scrubber reads them slowly.
-    if (log.damage !== null || fileChanges.isBusy(log)) return false
-    const isLeaderless = topic.image.partitions[partition]!.replicas.length < 2 && !manager.leads(route)
-    return !isLeaderless && this.matchesMetadata(route, log) && this.isCommitted(log)
+    if (fileChanges.isBusy(log)) return BUSY
+    if (!this.#matchesMetadata(route, log)) return UNSETTLED
+    // The taker would not know which records of a leader were acknowledged before they were committed.
+    return log.partition.isr === null || log.highWatermark === log.endOffset ? null : UNCOMMITTED
   }
 
-  /** Takes step 1 for a partition with a log, up to `separate`. Resolves to null, with no effect, if it must stay. */
-  async freeze(route: PartitionRoute): Promise<FrozenLog | null> {
-    const { directories, fileChanges, endCleaning } = this.#options
-    if (!this.mayMove(route)) return null
-    const log = route.log!
-    log.beginMove()
-    await endCleaning(log)
-    const endTurn = await fileChanges.begin(log)
-    await this.quiesce(log)
-    // A later checkpoint of this shard would write that file while the new shard may.
-    await directories.storeLeaderEpochs(log)
-    return { route, log, endTurn }
-  }
-
-  /** Ends step 1 for all frozen logs together. */
-  async separate(frozen: readonly FrozenLog[]): Promise<void> {
-    if (this.#mustPassJournal(frozen.map(({ log }) => log))) await this.#options.passJournal()
-  }
-
-  /** Takes step 3 for the logs that other shards have taken. */
-  async release(given: readonly { readonly frozen: FrozenLog; readonly shard: number }[]): Promise<void> {
-    const { manager, drainer, files, checkpoint } = this.#options
-    if (given.length === 0) return
-    for (const { frozen, shard } of given) manager.handOver(frozen.route, shard)
-    for (const { frozen } of given) await drainer.discard(frozen.log)
-    await checkpoint()
-    for (const { frozen } of given) {
-      frozen.log.endMove()
-      frozen.endTurn()
-      for (const segment of frozen.log.segments) await files.forget(segment)
-    }
-  }
-
-  /** The log stays on this shard after all. */
-  thaw({ log, endTurn }: FrozenLog): void {
-    for (const segment of log.segments) segment.isHandedOver = false
-    log.endMove()
-    endTurn()
-  }
-
-  #mustPassJournal(logs: readonly PartitionLog[]): boolean {
-    const { hasFollowers, manager } = this.#options
-    const hasVoided = manager.removals.hasVoided
-    return logs.some(({ checkpoint }) => hasFollowers || hasVoided || checkpoint.wasTruncated)
-  }
-
-  /** The new shard knows only the row and the metadata, as after a restart. So it must find the same state there. */
-  matchesMetadata(route: PartitionRoute, log: PartitionLog): boolean {
+  /** The taker gives the log its role by the metadata, so it must find the same state there. */
+  #matchesMetadata(route: PartitionRoute, log: PartitionLog): boolean {
     const { isr, isLeader } = log.partition
     const { leaderEpoch, partitionEpoch, replicas } = route.topic.image.partitions[route.partition]!
     if (log.isClosed || log.isTruncating || log.partition.leaderEpoch !== leaderEpoch) return false
@@ -175,19 +125,32 @@ export class LogMoves {
     return isr === null || isr.isSettledAt(partitionEpoch)
   }
 
-  /** The new shard of a leader would not know which of its records were acknowledged before they were committed. */
-  isCommitted({ partition, highWatermark, endOffset }: PartitionLog): boolean {
-    return partition.isr === null || highWatermark === endOffset
+  /** Takes step 1. Each log stands still from this call on, until `give` or `thaw`. */
+  async freeze(logs: readonly PartitionLog[], files: MovedFiles): Promise<MovedLog[]> {
+    const { directories, fileChanges, endCleaning } = this.#options
+    for (const log of logs) log.beginMove()
+    await forEachLimited(logs, LOGS_AT_ONCE, async (log) => {
+      await endCleaning(log)
+      this.#turns.set(log, await fileChanges.begin(log))
+      await this.#drain(log, files)
+      // A later checkpoint of this shard would write that file while the taker may.
+      await directories.storeLeaderEpochs(log)
+      // Readers and retention go on here until step 3, and may be rebuilding an index.
+      for (const segment of log.segments) segment.isHandedOver = true
+      for (const segment of log.segments) await indexTurns.whenIdle(segment)
+    })
+    if (files === 'shared') await this.#passTruncations(logs)
+    return logs.map(describeLog)
   }
 
-  /** Drains the whole log into fsynced segments. Nothing is appended meanwhile, and every producer has its response. */
-  async quiesce(log: PartitionLog): Promise<void> {
+  async #drain(log: PartitionLog, files: MovedFiles): Promise<void> {
     const { drainer, directWrites, entries } = this.#options
     const { endOffset } = log
     await directWrites.whenIdle(log)
     if (!log.isDirect) await log.durable(endOffset)
     await drainer.drainTo(log, endOffset)
     await drainer.syncLog(log)
+    if (files === 'displaced') return
     log.advanceDurable(endOffset)
     log.commit()
     // This journal entry follows those of earlier deletions and the last reference. Once it is durable, the log start
@@ -195,53 +158,61 @@ export class LogMoves {
     await entries.write(log, ENTRY_LOG_START, log.localStartOffset, () => undefined)
   }
 
-  /** Leaves the index files of a drained log to its new shard, and resolves to what that opens the log from. */
-  async describe(log: PartitionLog): Promise<MovedLog> {
-    // Readers and retention go on here until the new shard has the log, and may be rebuilding an index.
-    for (const segment of log.segments) segment.isHandedOver = true
-    for (const segment of log.segments) await indexTurns.whenIdle(segment)
-    return { checkpointRow: rowOf(log, this.#options.arenas), cleanOffset: log.cleanOffset, arrivals: log.arrivals }
+  async #passTruncations(logs: readonly PartitionLog[]): Promise<void> {
+    const truncated = logs.filter(({ checkpoint }) => checkpoint.isTruncatedInJournal)
+    for (const { checkpoint } of truncated) checkpoint.isTruncatedInJournal = false
+    if (truncated.length > 0) await this.#options.passJournal()
   }
 
-  /**
-   * Like `open`, but the log stands still until its `endMove`. Resolves to null if a file of the log cannot be used,
-   * which its old shard may still have open.
-   */
-  async take(route: PartitionRoute, moved: MovedLog): Promise<PartitionLog | null> {
-    try {
-      const log = await this.open(route, moved)
+  /** Takes step 2. Each log stands still until its `endMove`, and its files stay as they are until `thaw`. */
+  async take(all: ReadonlyMap<PartitionRoute, MovedLog>, files: MovedFiles): Promise<void> {
+    const { manager, fileChanges, checkpoint, storeCleanOffsets } = this.#options
+    const cleaned: OffsetChange[] = []
+    for (const [route, moved] of all) {
+      const log = manager.take(route, stateOfMoved(moved, manager.identityOf(route)), moved.highWatermark)
+      const { topic, partition } = log.identity
+      resumeLog(log, moved)
       log.beginMove()
-      return log
-    } catch (error) {
-      if (!keepsOffline(error)) throw error
-      return null
+      // Kafka's offset checkpoints belong to a log directory.
+      if (files === 'shared') log.checkpoint.storeLogStart(moved.storedLogStart)
+      else if (log.cleanOffset > 0) cleaned.push({ topic, partition, offset: log.cleanOffset })
+      this.#turns.set(log, await fileChanges.begin(log))
     }
+    if (cleaned.length > 0) await storeCleanOffsets(cleaned)
+    if (files === 'displaced') manager.beginEpochs()
+    await checkpoint()
   }
 
-  /** Opens a moved log from its checkpoint row. A checkpoint must follow before anything is appended. */
-  async open(route: PartitionRoute, { checkpointRow, cleanOffset, arrivals }: MovedLog): Promise<PartitionLog> {
-    const { disk, native, manager, wallMs } = this.#options
-    const { crc32c } = native
-    const identity = manager.identityOf(route)
-    const state = await recoverLog({
-      disk,
-      identity,
-      config: manager.configOf(identity.topic),
-      mayHaveGaps: false,
-      leaderEpoch: 0,
-      checkpointRow,
-      logStartOffset: checkpointRow.logStartOffset,
-      truncationOffset: Number.POSITIVE_INFINITY,
-      fullTruncationOffset: null,
-      syncedOffset: 0,
-      intendedOffset: 0,
-      evictFile: native.evictFile,
-      crc32c,
-      lastStop: 'clean',
-      nowMs: wallMs(),
-    })
-    const log = manager.take(route, { ...state, arrivals }, checkpointRow.highWatermark)
-    log.markClean(cleanOffset)
-    return log
+  /** Takes the giver's part of step 3. The original of a copy is removed like a replica that is reassigned. */
+  give(route: PartitionRoute, shard: number, files: MovedFiles): void {
+    const { manager } = this.#options
+    const log = route.log!
+    if (files === 'copied') manager.release(route, shard)
+    else manager.handOver(route, shard)
+    this.thaw(log)
+  }
+
+  /** Takes step 4 for the logs that this shard has given. */
+  async release(logs: readonly PartitionLog[], files: MovedFiles): Promise<void> {
+    const { hasFollowers, drainer, checkpoint, passJournal, storeCleanOffsets, storeLogStarts } = this.#options
+    if (logs.length === 0 || files === 'copied') return
+    for (const log of logs) {
+      await drainer.discard(log)
+      for (const segment of log.segments) await this.#options.files.forget(segment)
+    }
+    if (files === 'displaced') {
+      const lines = logs.map(({ identity: { topic, partition } }) => ({ topic, partition, offset: null }))
+      await Promise.all([storeCleanOffsets(lines), storeLogStarts(lines)])
+    }
+    const mayBeTruncated = hasFollowers || logs.some(({ policies }) => policies.some((each) => each.truncatesCommitted))
+    await (files === 'shared' && mayBeTruncated ? passJournal() : checkpoint())
+  }
+
+  /** The move no longer holds the log back, on whichever shard it is. */
+  thaw(log: PartitionLog): void {
+    if (!log.isClosed) for (const segment of log.segments) segment.isHandedOver = false
+    log.endMove()
+    this.#turns.get(log)?.()
+    this.#turns.delete(log)
   }
 }

@@ -5,15 +5,21 @@
 // A partition is preferred if this node is its first replica. It leads those most of the time, which costs more than
 // following, so both kinds are spread by themselves. The controller's rotation would otherwise put every leader on the
 // same shard.
+//
+// A coordinator has state that its log lacks, such as a rebalance. So the partitions of internal topics go to shards
+// that never end, and stay there.
 
 import { assert } from '../../base/lib/assert.ts'
 import { withoutCase } from '../../base/lib/letter-case.ts'
+import { isInternalTopic } from '../../base/model/internal-topics.ts'
 
 /** The shards of a node, in ascending order. Each list has the first few of every log directory's shards. */
 export interface ShardSet {
   readonly running: readonly number[]
   /** Only these get new partitions and connections. The other running shards are about to end. */
   readonly staying: readonly number[]
+  /** These run for as long as the node does. */
+  readonly lasting: readonly number[]
 }
 
 /** Each shard has one log directory, so that a failed directory takes no other directory's partitions with it. */
@@ -26,10 +32,10 @@ export function shardsIn(shards: readonly number[], directory: number, directori
   return shards.filter((shard) => directoryOfShard(shard, directories) === directory)
 }
 
-/** Returns the set in which the shards from 0 to `count` - 1 run and stay. */
+/** Returns the set in which the shards from 0 to `count` - 1 run, stay and last. */
 export function firstShards(count: number): ShardSet {
   const all = Array.from({ length: count }, (_, shard) => shard)
-  return { running: all, staying: all }
+  return { running: all, staying: all, lasting: all }
 }
 
 /** The shards that had the paths of a topic's partitions, by the log directory and the topic's name. */
@@ -109,8 +115,10 @@ export class Placement {
     this.#lastTopic = null
   }
 
-  stayingIn(directory: number): readonly number[] {
-    return this.#stayingByDirectory[directory]!
+  /** Returns the shards of the directory that may get the partition. Those of `preferred` do, unless it is internal. */
+  candidatesFor({ topic }: Pick<NewPartition, 'topic'>, directory: number, preferred?: readonly number[]) {
+    if (isInternalTopic(topic.name)) return shardsIn(this.#shards.lasting, directory, this.#directories)
+    return preferred ?? this.#stayingByDirectory[directory]!
   }
 
   partitionCountOf(shard: number): number {
@@ -123,8 +131,9 @@ export class Placement {
   }
 
   /** Chooses among the candidates, and remembers the choice so that the topic's next partition goes elsewhere. */
-  choose(partition: NewPartition, directory: number, candidates = this.stayingIn(directory)): number {
+  choose(partition: NewPartition, directory: number, preferred?: readonly number[]): number {
     const { topic, isPreferred } = partition
+    const candidates = this.candidatesFor(partition, directory, preferred)
     if (topic !== this.#lastTopic) this.#countsOfTopic.clear()
     this.#lastTopic = topic
     const shard = this.#vacatedShard(partition, directory) ?? this.#best(candidates, isPreferred, this.#countsOfTopic)
@@ -135,9 +144,8 @@ export class Placement {
   /** Like `choose`, but changes nothing, so one thread may ask it alone. */
   suggest(partition: NewPartition, directory: number): number {
     const none = new Counts(this.#shardsMax)
-    return (
-      this.#vacatedShard(partition, directory) ?? this.#best(this.stayingIn(directory), partition.isPreferred, none)
-    )
+    const candidates = this.candidatesFor(partition, directory)
+    return this.#vacatedShard(partition, directory) ?? this.#best(candidates, partition.isPreferred, none)
   }
 
   /** The partition has left its path on this shard. Returns false if its directory can have no other shard. */

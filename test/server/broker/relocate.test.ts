@@ -1,6 +1,7 @@
 // A leader is relocated while it takes records. The test plays its shards, and followers of some speed.
 import { expect, test } from 'vitest'
 import { type RelocateOptions, relocate } from '../../../src/server/broker/relocation/relocate.ts'
+import { UNCOMMITTED } from '../../../src/storage/shard-storage/obstacles.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 
@@ -15,24 +16,29 @@ async function relocated({ commitMs = 0, stalledUntilMs = 0, isFull = false, onW
     copySome: async () => ({ lagBytes: 0, isCaughtUp: true }),
     commitProgress: async () => ({ endOffset: nowMs, committedOffset: nowMs < stalledUntilMs ? -1 : nowMs - commitMs }),
     prepareSwitch: isFull ? () => new Promise(() => {}) : nothing,
-    beginSwitch: async () => true,
-    freezeLog: async () => ({}),
+    prepareMoves: nothing,
+    holdPartitions: async () => [null],
+    freezePartitions: async () => [{}],
+    finishCopy: nothing,
     adoptCopy: nothing,
-    releaseLog: nothing,
-    endSwitch: nothing,
+    takePartitions: nothing,
+    switchPartitions: nothing,
+    endMoves: nothing,
+    thawPartitions: nothing,
     endCopy: async () => true,
   }
-  const beginSwitch = async (_topicId: string, _partition: number, waitMsMax = 200) => {
+  const holdPartitions = async (_moves: unknown, _files: string, waitMsMax: number) => {
     const neededMs = Math.max(commitMs, stalledUntilMs - nowMs)
     pausesMs.push(Math.min(neededMs, waitMsMax))
-    return neededMs <= waitMsMax
+    return [neededMs <= waitMsMax ? null : UNCOMMITTED]
   }
   const options = {
     clock: { nowMs: () => nowMs, sleep: async (ms: number) => (nowMs += ms) },
     disk: new FakeDisk(),
     roots: [...'ab'].map((path) => ({ path, id: path })),
     isOnline: () => true,
-    shards: () => new Map([{ ...shard, beginSwitch }, shard].entries()),
+    shards: () =>
+      new Map([{ ...shard, holdPartitions }, shard].map((changes) => ({ changes, relocation: shard })).entries()),
     notes: { replace: nothing },
     homes: { place: nothing },
     spareBytes: 0,

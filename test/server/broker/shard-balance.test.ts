@@ -1,9 +1,11 @@
 // When shards begin and end, and when partitions spread: measurements in, plans out.
 import { expect, test } from 'vitest'
 import {
+  countAfter,
   homesAmong,
   NO_LOAD,
   partitionsToMove,
+  roundsOf,
   ShardBalance,
   type ShardLoad,
 } from '../../../src/server/broker/scaling/shard-balance.ts'
@@ -14,7 +16,7 @@ const LIGHT_MS = 10_000
 const alone = (...ran: number[]) => ran.map((share) => ({ ...NO_LOAD, ran: share }))
 const filled = (...fills: number[]) => fills.map((fill) => ({ ...NO_LOAD, fill }))
 const weighed = (...weights: number[]) =>
-  weights.map((weight, partition) => ({ topicId: 't', partition, isInternal: false, weight }))
+  weights.map((weight, partition) => ({ topicId: 't', partition, isInternal: false, weight, bulk: 0 }))
 
 /** Measures once a second, and returns the first plan that changes something, with its time. */
 function firstPlan(loads: readonly ShardLoad[], countMax = 8, balance = new ShardBalance(LIGHT_MS), fromMs = 0) {
@@ -124,4 +126,21 @@ test('a spread evens out two shards, and counts the load that the other already 
   expect(moved(0.9, 0.5, 5, 5)).toEqual([])
   expect(moved(0.9, 0.1, 5, 5)).toEqual([5])
   expect(moved(1, 0, 7)).toEqual([])
+})
+
+test("a coordinator's partition stays, and the others make room for its load", () => {
+  const [coordinated, ...others] = weighed(6, 3, 2, 1)
+  const moved = partitionsToMove(0.9, 0, [{ ...coordinated!, isInternal: true }, ...others])
+  expect(moved).toEqual(others)
+})
+
+test('the shards of the next doubling are launched only for a load that may need them', () => {
+  const after = (loads: readonly ShardLoad[], countMax = 16) => countAfter(firstPlan(loads)!, loads, countMax)
+  expect([after(alone(0.7)), after(alone(1)), after(alone(1, 1)), after(alone(1, 1), 5)]).toEqual([2, 4, 8, 5])
+  expect(after(alone(1, 0.1))).toBe(2)
+})
+
+test('a round has as many partitions as its bulk allows, and at least one', () => {
+  const rounds = roundsOf([0.5, 0.5, 0.1, 3, 0.2, 0.7].map((bulk) => ({ bulk })))
+  expect(rounds.map((round) => round.map(({ bulk }) => bulk))).toEqual([[0.5, 0.5], [0.1], [3], [0.2, 0.7]])
 })

@@ -58,6 +58,82 @@ test.each([0, 1])(
   },
 )
 
+/** Resolves when the new shard takes appends, and the old one still has its row and its journal's batches. */
+async function moveUntilRelease(from: number) {
+  const records = [topicRecord('t', 1), ...[0, 1].map((partition) => partitionRecord(1, partition))]
+  const metadata = { offset: 10, epoch: 1, records }
+  const node = new SmallNode(new FakeDisk(), 2, 1, JOURNAL_BYTES, metadata)
+  await node.start()
+  const partition = node.shards[0]!.routes.topicByName('t')!.partitions.findIndex((route) => route!.shard === from)
+  const send = (value: string) => node.settle(node.append(0, 't', partition, batchOf([value])))
+  const giver = node.shards[from]!.logs
+  await send('a')
+  await node.settle(giver.storage.passJournal())
+  await send('b')
+
+  const release = giver.moves.release.bind(giver.moves)
+  const reached = Promise.withResolvers<void>()
+  const allowed = Promise.withResolvers<void>()
+  giver.moves.release = async (...given) => {
+    reached.resolve()
+    await allowed.promise
+    await release(...given)
+  }
+  const moved = node.move('t', partition, 1 - from)
+  await node.settle(reached.promise)
+  const valuesAfterKill = async () => {
+    const restarted = new SmallNode(node.disk.afterProcessKill(), 2, 2, JOURNAL_BYTES, metadata)
+    await restarted.start()
+    const segment = restarted.disk.bytesOf(restarted.logOf('t', partition).active.path)
+    return recordsIn(Buffer.from(segment)).map(({ value }) => value)
+  }
+  return { node, partition, send, moved, allowRelease: allowed.resolve, valuesAfterKill }
+}
+
+test.each([0, 1])(
+  "producers do not wait for shard %i to remove its row, and a start takes the taker's",
+  async (from) => {
+    const { node, send, valuesAfterKill } = await moveUntilRelease(from)
+    await send('c')
+    await node.settle(node.shards[1 - from]!.logs.storage.passJournal())
+    await send('d')
+    expect(await valuesAfterKill()).toEqual(['a', 'b', 'c', 'd'])
+  },
+)
+
+test.each([0, 1])(
+  "a truncation waits until the journal of shard %i has none of the moved log's batches",
+  async (from) => {
+    const { node, partition, send, moved, allowRelease, valuesAfterKill } = await moveUntilRelease(from)
+    const truncated = node.truncate('t', partition, 1)
+    for (let i = 0; i < 100; i++) await node.tick()
+    expect(node.logOf('t', partition).endOffset).toBe(2)
+
+    allowRelease()
+    await node.settle(Promise.all([moved, truncated]))
+    await send('c')
+    expect(await valuesAfterKill()).toEqual(['a', 'c'])
+  },
+)
+
+test('a move reads no file of the log, and its segments stay scrubbed', async () => {
+  const metadata = { offset: 10, epoch: 1, records: [topicRecord('t', 1), partitionRecord(1, 0)] }
+  const node = new SmallNode(new FakeDisk(), 2, 1, JOURNAL_BYTES, metadata)
+  await node.start()
+  for (const value of ['a', 'b', 'c']) {
+    node.logOf('t', 0).roll()
+    await node.settle(node.append(0, 't', 0, batchOf([value])))
+  }
+  const timesOf = () => node.logOf('t', 0).segments.map(({ checkedMs, openedAtMs }) => [checkedMs, openedAtMs])
+  const times = timesOf()
+  await node.settle(node.shards[0]!.changes.prepareMoves([{ ...node.logOf('t', 0).identity, from: 0, to: 1 }], 100))
+
+  node.disk.denial = (path) => (path.startsWith('data/t-0/0') ? 'EIO' : null)
+  expect(await node.settle(node.move('t', 0, 1))).toBe(true)
+  expect(timesOf()).toEqual(times)
+  expect(times.flat()).not.toContain(0)
+})
+
 test('the finished copy of a log has all its files after a power cut, with the records that came after the last step', async () => {
   const world = await new World({}).start()
   const { node, log } = world
@@ -72,8 +148,7 @@ test('the finished copy of a log has all its files after a power cut, with the r
   await node.settle(storage.drainer.drainTo(log, 1))
   expect(await copy.step(1 << 20)).toMatchObject({ lagBytes: 0, isCaughtUp: true })
   await world.sent('late', -1)
-  log.beginMove()
-  await node.settle(moves.quiesce(log))
+  await node.settle(moves.freeze([log], 'copied'))
   await copy.finish()
 
   const filesOf = (each: FakeDisk, folder: string) =>
@@ -96,8 +171,7 @@ test('a copy does without the unreadable files that can be made anew, but not wi
   await world.sent('sealed', -1, { producerId: 7, producerEpoch: 0, baseSequence: 0 })
   log.roll()
   await world.sent('active', -1)
-  log.beginMove()
-  await node.settle(node.shards[0]!.logs.moves.quiesce(log))
+  await node.settle(node.shards[0]!.logs.moves.freeze([log], 'copied'))
   const unread: string[] = []
   const copy = new LogCopy({ disk, evictFile: disk.evictFile, log, path, onUnreadable: (file) => unread.push(file) })
 
@@ -128,7 +202,7 @@ test.each([
     return 'EIO'
   }
   const { moves, storage } = node.shards[0]!.logs
-  await expect(node.settle(moves.quiesce(node.logOf('t', 0)))).rejects.toThrow('EIO')
+  await expect(node.settle(moves.freeze([node.logOf('t', 0)], 'shared'))).rejects.toThrow('EIO')
   // The shard runs on until the control thread has heard of the failure, and has ended it.
   void storage.checkpointAgain()
   for (let ticks = 0; ticks < 50; ticks++) await node.tick().catch(() => undefined)

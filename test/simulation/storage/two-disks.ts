@@ -104,7 +104,7 @@ export class TwoDisks {
   }
 
   async handOver(node: SmallNode): Promise<void> {
-    const shards = node.shards.map(({ relocation }) => relocation)
+    const shards = new Map(node.shards.entries())
     await node.settle(handOverDisplaced({ ...this.#search, shards }, this.displaced))
     this.#node = node
   }
@@ -149,7 +149,7 @@ export class TwoDisks {
         ...this.#search,
         clock: hastyClock(node),
         isOnline: () => true,
-        shards: () => new Map(node.shards.map(({ relocation }, index) => [index, relocation])),
+        shards: () => new Map(node.shards.entries()),
         notes: this.#notes,
         homes: { place },
         spareBytes: 1,

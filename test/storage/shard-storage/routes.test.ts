@@ -42,7 +42,7 @@ test('new partitions go only to the shards that stay', () => {
   const routes = new Routes(SHARDS)
   routes.setShards(firstShards(1))
   expect(shardsOf(routes, topic('first', 1))).toEqual([0, 0, 0])
-  routes.setShards({ running: [0, 1, 2], staying: [0, 1] })
+  routes.setShards({ running: [0, 1, 2], staying: [0, 1], lasting: [0] })
   expect(shardsOf(routes, topic('second', 2))).toEqual([1, 0, 1])
 })
 

@@ -150,11 +150,7 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   ['cleanedLogs', 'cleaner_passes_total', 'Compaction passes of the log cleaner, each over one partition.'],
   ['cleanerReadBytes', 'cleaner_read_bytes_total', 'Bytes read by the log cleaner.'],
   ['cleanerWrittenBytes', 'cleaner_written_bytes_total', 'Bytes written by the log cleaner.'],
-  [
-    'partitionsMoved',
-    'moved_partitions_total',
-    'Partitions that the shard has given to other shards of its log directory.',
-  ],
+  ['partitionsMoved', 'moved_partitions_total', 'Partitions that the shard has given to other shards.'],
   ['ticks', 'event_loop_ticks_total', "Iterations (ticks) of the shard's event loop."],
   ['shareAcquiredRecords', 'share_acquired_records_total', 'Records delivered to members of share groups.'],
   ['shareRedeliveries', 'share_redeliveries_total', 'Records delivered to a share group again.'],
@@ -195,7 +191,7 @@ export class BrokerMetrics {
       this.#collect((shard) => shard.clientMetrics()),
       this.#collectWhole((shard) => shard.topicSizes()),
       this.#options.topicTraffic(),
-      this.#collectWhole((shard) => shard.groupSizes()),
+      this.#collect((shard) => shard.groupSizes()),
     ])
     const { image, minIsrOf, partitionOffsetsMax, groupSizesMax } = this.#options
     // With very many topics each of these steps is long, so the quorum gets a turn between them.

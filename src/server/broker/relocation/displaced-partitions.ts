@@ -8,7 +8,8 @@ import { forEachLimited } from '../../../base/lib/limited.ts'
 import { dirname } from '../../../base/lib/paths.ts'
 import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 import type { DisplacedPartition, Homes, Root } from '../../../storage/shard-storage/relocation/whereabouts.ts'
-import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
+import type { MovingShard, OwnedPartition } from '../../shard/changes/changing-shard.ts'
+import { movePartitions } from '../scaling/partition-mover.ts'
 
 const SYNCS_AT_ONCE = 16
 
@@ -27,19 +28,26 @@ export async function syncDisplaced(disk: Disk, { path }: DisplacedPartition): P
   await disk.syncDirectory(dirname(path))
 }
 
-/** Resolves to those that it has handed over. Rejects if a directory fails that has the files of one. */
+export interface DisplacedOptions {
+  readonly shards: ReadonlyMap<number, { readonly changes: MovingShard }>
+  readonly roots: readonly Root[]
+  readonly homes: Pick<Homes, 'place'>
+}
+
+/** Resolves to those that it has handed over. Rejects if a directory fails meanwhile. */
 export async function handOverDisplaced(
-  { shards, roots, homes }: { shards: readonly RelocatingShard[]; roots: readonly Root[]; homes: Pick<Homes, 'place'> },
+  { shards, roots, homes }: DisplacedOptions,
   displaced: readonly DisplacedPartition[],
 ): Promise<DisplacedPartition[]> {
   if (displaced.length === 0) return []
-  const byKey = new Map(displaced.map((each) => [`${each.topicId} ${each.partition}`, each]))
-  const frozen = (await Promise.all(shards.map((shard) => shard.freezeDisplaced()))).flat()
-  const handed = frozen.map(({ topicId, partition }) => byKey.get(`${topicId} ${partition}`)!)
-  const logs = frozen.map((each, i) => ({ ...each, foundIn: handed[i]!.foundIn }))
-  if ((await Promise.all(shards.map((shard) => shard.adoptDisplaced(logs)))).includes(false))
-    throw new Error('a log directory has failed while it took over partitions that were moved into it')
-  await homes.place(handed.map((each) => ({ ...each, directoryId: roots[each.foundIn]!.id })))
-  await Promise.all(shards.map((shard) => shard.releaseDisplaced(handed)))
-  return handed
+  const keyOf = ({ topicId, partition }: OwnedPartition) => `${topicId} ${partition}`
+  const byKey = new Map(displaced.map((each) => [keyOf(each), each]))
+  const foundOf = (move: OwnedPartition) => byKey.get(keyOf(move))!
+  const commit = (taken: readonly OwnedPartition[]) =>
+    homes.place(taken.map(foundOf).map((each) => ({ ...each, directoryId: roots[each.foundIn]!.id })))
+  const moves = (await Promise.all(Array.from(shards.values(), ({ changes }) => changes.displacedMoves()))).flat()
+  const obstacles = await movePartitions(shards, moves, { files: 'displaced', waitMsMax: 0, commit })
+  if (obstacles.some((obstacle) => obstacle !== null))
+    throw new Error('a log directory has failed while partitions were handed over that had been moved by hand')
+  return moves.map(foundOf)
 }

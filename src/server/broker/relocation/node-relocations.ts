@@ -123,10 +123,7 @@ export class NodeRelocations {
 
   async handOver(): Promise<void> {
     const { shards, log } = this.#options
-    const handed = await handOverDisplaced(
-      { ...this.#search, shards: [...shards.relocating.values()] },
-      this.#found.displaced,
-    )
+    const handed = await handOverDisplaced({ ...this.#search, shards: shards.byNumber }, this.#found.displaced)
     for (const { topic, partition, path } of handed)
       log.info(`${topic}-${partition} is found in ${path}, and is served there`)
   }
@@ -284,7 +281,7 @@ export class NodeRelocations {
       ...this.#search,
       clock: env.clock,
       isOnline: (directory: number) => directories.all[directory]!.failure === null,
-      shards: () => shards.relocating,
+      shards: () => shards.byNumber,
       notes: this.#notes!,
       spareBytes: SPARE_RESERVES * diskReserveBytes(settings['millrace.journal.bytes'], shardCount),
       withoutMetadata: <Result>(task: () => Promise<Result>) => shards.withoutMetadata(task),

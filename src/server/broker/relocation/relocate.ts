@@ -5,6 +5,7 @@
 // Invariant: nothing is appended to the copy before the note of the switch is durable, nor to the original after it.
 import { type Clock, type Disk, DiskError } from '../../../base/lib/env.ts'
 import { within } from '../../../base/lib/within.ts'
+import { GONE, isObstacle, type Obstacle, UNCOMMITTED } from '../../../storage/shard-storage/obstacles.ts'
 import { directoryOfShard } from '../../../storage/shard-storage/placement.ts'
 import type { CopyProgress } from '../../../storage/shard-storage/relocation/log-copy.ts'
 import {
@@ -15,8 +16,9 @@ import {
   type RelocationNotes,
 } from '../../../storage/shard-storage/relocation/notes.ts'
 import { type Homes, isOfTopic, type Root } from '../../../storage/shard-storage/relocation/whereabouts.ts'
-import { BRIEF_WAIT_MS } from '../../shard/partition-users.ts'
-import { isObstacle, type Obstacle, type RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
+import type { MovingShard, PartitionMove } from '../../shard/changes/changing-shard.ts'
+import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
+import { BRIEF_WAIT_MS, movePartitions } from '../scaling/partition-mover.ts'
 
 // The numbers below were chosen, not measured.
 
@@ -42,7 +44,7 @@ export interface RelocateOptions {
   readonly roots: readonly Root[]
   readonly isOnline: (directory: number) => boolean
   /** Returns the shards by their numbers. Some may begin during a relocation, but none ends. */
-  readonly shards: () => ReadonlyMap<number, RelocatingShard>
+  readonly shards: () => ReadonlyMap<number, { readonly changes: MovingShard; readonly relocation: RelocatingShard }>
   readonly notes: RelocationNotes
   readonly homes: Pick<Homes, 'place'>
   /** A copy leaves this much free, so that its directory goes on taking records. */
@@ -63,14 +65,13 @@ export interface Order extends NamedPartition {
 }
 
 const CANCELLED: Obstacle = { reason: 'it was cancelled', isFinal: true }
-const UNCOMMITTED: Obstacle = { reason: 'its newest records have to reach all in-sync replicas', isFinal: false }
 const UNDRAINED: Obstacle = { reason: 'its newest records have to be written to its segments', isFinal: false }
 
 /** Resolves to null when the partition is in that directory and the metadata says so, or else to why it has stayed. */
 export async function relocate(options: RelocateOptions, order: Order): Promise<string | null> {
   const { topic, topicId, partition, to } = order
-  const pair = await options.shards().get(0)!.shardsFor({ topic, topicId, partition }, to)
-  if (pair === null) return 'the replica is offline, or no longer on this broker'
+  const pair = await options.shards().get(0)!.relocation.shardsFor({ topic, topicId, partition }, to)
+  if (pair === null) return GONE.reason
   if (pair.source === pair.target) return null
   return (await new Relocation(options, order, pair.source, pair.target).run())?.reason ?? null
 }
@@ -78,8 +79,7 @@ export async function relocate(options: RelocateOptions, order: Order): Promise<
 class Relocation {
   readonly #options: RelocateOptions
   readonly #order: Order
-  readonly #sourceIndex: number
-  readonly #targetIndex: number
+  readonly #move: PartitionMove
   readonly #source: RelocatingShard
   readonly #from: number
   readonly #root: string
@@ -93,9 +93,8 @@ class Relocation {
     const { topic, topicId, partition, to } = order
     this.#options = options
     this.#order = order
-    this.#sourceIndex = source
-    this.#targetIndex = target
-    this.#source = shards().get(source)!
+    this.#move = { topicId, partition, from: source, to: target }
+    this.#source = shards().get(source)!.relocation
     this.#from = directoryOfShard(source, roots.length)
     this.#root = roots[to]!.path
     this.#futurePath = futurePath(this.#root, order)
@@ -165,8 +164,11 @@ class Relocation {
 
   /** On a disk without any room this step waits. It only drains the log, so a cancellation may leave it behind. */
   async #prepareSwitch(): Promise<Obstacle | null> {
-    const { clock } = this.#options
-    const prepared = this.#source.prepareSwitch()
+    const { clock, shards } = this.#options
+    const target = shards().get(this.#move.to)!.changes
+    // The target only writes ahead what would make its checkpoint slow. `#checkTarget` judges its disk.
+    const preparing = [this.#source.prepareSwitch(), target.prepareMoves([this.#move], Number.POSITIVE_INFINITY)]
+    const prepared = Promise.all(preparing).then(([obstacle = null]) => obstacle)
     while (!this.#order.isCancelled()) {
       const outcome = await within(BRIEF_WAIT_MS, prepared, { clock, onOverdue: () => UNDRAINED })
       if (outcome !== UNDRAINED) return outcome
@@ -239,35 +241,18 @@ class Relocation {
     }
   }
 
-  async #switch(holdMs: number): Promise<Obstacle | null> {
-    const shards = this.#options.shards()
-    const { topicId, partition } = this.#order
-    const held = await Promise.all(
-      Array.from(shards.values(), (shard) => shard.beginSwitch(topicId, partition, holdMs)),
-    )
-    const obstacle = held.includes(false)
-      ? { reason: 'its followers have to catch up, or its topic has to finish growing', isFinal: false }
-      : await this.#handOver()
-    const owner = obstacle === null ? this.#targetIndex : this.#sourceIndex
-    const target = obstacle === null ? owner : null
-    // The owner refuses appends until then, so the other shards must not send theirs earlier.
-    await shards.get(owner)!.endSwitch(target)
-    await Promise.all(Array.from(shards, ([index, shard]) => index !== owner && shard.endSwitch(target)))
-    return obstacle
-  }
-
-  async #handOver(): Promise<Obstacle | null> {
+  async #switch(waitMsMax: number): Promise<Obstacle | null> {
     const { shards, notes } = this.#options
+    const target = shards().get(this.#move.to)!.relocation
+    const carry = async () =>
+      (await this.#source.finishCopy()) ?? (await target.adoptCopy(this.#note, this.#futurePath))
+    const commit = async () => {
+      const switched = { ...this.#note, isSwitched: true }
+      await notes.replace(this.#note, switched)
+      this.#note = switched
+    }
     this.#order.onWaiting('its clients wait for the switch, which needs room on both disks and in the first directory')
-    const log = await this.#source.freezeLog()
-    if (isObstacle(log)) return log
-    const obstacle = await shards().get(this.#targetIndex)!.adoptCopy(this.#futurePath, log)
-    if (obstacle !== null) return obstacle
-    const switched = { ...this.#note, isSwitched: true }
-    await notes.replace(this.#note, switched)
-    this.#note = switched
-    await this.#source.releaseLog(this.#targetIndex)
-    return null
+    return (await movePartitions(shards(), [this.#move], { files: 'copied', waitMsMax, carry, commit }))[0]!
   }
 
   /** Resolves to whether the original is gone. */

@@ -21,11 +21,13 @@ export interface FirstShardsOptions {
   readonly room: ShardRoom
   readonly shardsMax: number
   readonly startsAll: boolean
+  /** No shard ends in this run. */
+  readonly isFixed: boolean
 }
 
 /** A node that was busy starts with the shards of its last run, and any other with one for each log directory. */
 export async function chooseFirstShards(options: FirstShardsOptions): Promise<ShardSet> {
-  const { disk, directories, topics, room, shardsMax, startsAll } = options
+  const { disk, directories, topics, room, shardsMax, startsAll, isFixed } = options
   const { length } = directories.all
   const counts = directories.all.map(() => 1)
   const possible = counts.map((_, number) => shardsIn(firstShards(shardsMax).running, number, length))
@@ -41,5 +43,5 @@ export async function chooseFirstShards(options: FirstShardsOptions): Promise<Sh
     })
   }
   const running = possible.flatMap((shards, number) => shards.slice(0, counts[number])).sort((a, b) => a - b)
-  return { running, staying: running }
+  return { running, staying: running, lasting: isFixed ? running : running.slice(0, length) }
 }

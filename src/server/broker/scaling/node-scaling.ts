@@ -51,8 +51,9 @@ export class NodeScaling {
     const room = new ShardRoom({ ...options, disk: env.disk, machine: thisMachine })
     // An operator who names a number of shards for several disks has laid the node out by hand.
     const isLaidOut = settings['log.dirs'].length > 1 && settings.given['millrace.shards'] !== undefined
-    const startsAll = isLaidOut || !mayScale(options)
-    const shards = await chooseFirstShards({ ...options, disk: env.disk, room, shardsMax: shared.shards, startsAll })
+    const isFixed = !mayScale(options)
+    const limits = { room, shardsMax: shared.shards, startsAll: isLaidOut || isFixed, isFixed }
+    const shards = await chooseFirstShards({ ...options, ...limits, disk: env.disk })
     return new NodeScaling(options, room, shards)
   }
 

@@ -17,6 +17,8 @@ import type { WeighedPartition } from '../../shard/changes/changing-shard.ts'
 const LIGHT_MAX = 0.5
 const FULL_MIN = 0.6
 const STARVED_MIN = 0.9
+/** A shard that runs this much does not show how much more its load needs. */
+const SATURATED_MIN = 0.9
 /** The same two bounds for the fill. Half of a limit leaves a load some seconds to grow before anything is refused. */
 const LIGHT_FILL_MAX = 0.4
 const FULL_FILL_MIN = 0.5
@@ -100,6 +102,21 @@ function fullBy({ ran, waited, fill }: ShardLoad): Spread['by'] | null {
   return ran >= FULL_MIN || (ran >= LIGHT_MAX && ran + waited >= STARVED_MIN) ? 'ran' : null
 }
 
+export function isFull(load: ShardLoad): boolean {
+  return fullBy(load) !== null
+}
+
+/** Each turn of such a shard's event loop takes long, and so does every step of a move, whatever its disk can do. */
+export function isStarved({ ran, waited }: ShardLoad): boolean {
+  return ran + waited >= STARVED_MIN
+}
+
+/** Returns the number of shards that the next plan needs if this one's saturated shards and their partners are full. */
+export function countAfter({ count, spreads }: Plan, loads: readonly ShardLoad[], countMax: number): number {
+  const saturated = spreads.filter(({ from, to }) => to >= loads.length && loads[from]!.ran >= SATURATED_MIN)
+  return Math.min(countMax, count + 2 * saturated.length)
+}
+
 /** Finds a partner for each full shard, the busiest first: the one with the least load, or else a new one. */
 function pair(full: readonly number[], loads: readonly ShardLoad[], countMax: number): Plan {
   const spreads: Spread[] = []
@@ -153,7 +170,7 @@ function sumOf(loads: readonly ShardLoad[], by: Spread['by']): number {
 
 /**
  * Returns the partitions that leave a shard with the load `from` for one with the load `to`. It takes the heaviest
- * first, and gives each to the shard with less.
+ * first, and gives each to the shard with less. The partitions of coordinators stay.
  */
 export function partitionsToMove(
   from: number,
@@ -161,8 +178,9 @@ export function partitionsToMove(
   partitions: readonly WeighedPartition[],
 ): WeighedPartition[] {
   const share = from / partitions.reduce((sum, { weight }) => sum + weight, 0)
-  let lead = -to
+  let lead = partitions.reduce((sum, { weight, isInternal }) => sum + (isInternal ? weight * share : 0), -to)
   return partitions
+    .filter(({ isInternal }) => !isInternal)
     .toSorted((a, b) => b.weight - a.weight)
     .filter(({ weight }) => {
       // The full shard wins a tie, so a single busy partition stays.
@@ -170,4 +188,19 @@ export function partitionsToMove(
       lead += (leaves ? -weight : weight) * share
       return leaves
     })
+}
+
+/** Cuts a list of partitions into the rounds in which they move. Producers wait for all partitions of a round. */
+export function roundsOf<Partition extends Pick<WeighedPartition, 'bulk'>>(all: readonly Partition[]): Partition[][] {
+  const rounds: Partition[][] = []
+  let bulk = Number.POSITIVE_INFINITY
+  for (const partition of all) {
+    bulk += partition.bulk
+    if (bulk > 1) {
+      rounds.push([])
+      bulk = partition.bulk
+    }
+    rounds.at(-1)!.push(partition)
+  }
+  return rounds
 }

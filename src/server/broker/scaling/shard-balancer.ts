@@ -5,24 +5,39 @@
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Log } from '../../../base/observe/log.ts'
-import type { MovingShard, OwnedPartition, PartitionMove } from '../../shard/changes/changing-shard.ts'
+import type { Obstacle } from '../../../storage/shard-storage/obstacles.ts'
+import type { MovingShard, PartitionMove, WeighedPartition } from '../../shard/changes/changing-shard.ts'
 import { LoadMeter, type MeteredShard } from './load-meter.ts'
-import { homesAmong, NO_LOAD, partitionsToMove, ShardBalance, type ShardLoad, type Spread } from './shard-balance.ts'
+import {
+  countAfter,
+  homesAmong,
+  isFull,
+  isStarved,
+  NO_LOAD,
+  partitionsToMove,
+  roundsOf,
+  ShardBalance,
+  type ShardLoad,
+  type Spread,
+} from './shard-balance.ts'
 import type { ShardScaler } from './shard-scaler.ts'
 
-/** The interval between measurements. It is longer while the shards are idle, so that an idle broker sleeps. */
+/** The interval between measurements. It is shorter in a surge, and longer while idle, so that the broker sleeps. */
 const MEASURE_MS = 1000
+const FULL_MEASURE_MS = 500
 const IDLE_MEASURE_MS = 2000
 const IDLE_SHARE = 0.01
-/** Partitions move only while a checkpoint takes no longer than this. A slower disk is the limit itself. */
-const CHECKPOINT_MS_MAX = 500
+/** The clients of a starved shard wait long anyway, so a move may take this many times as long as usual. */
+const STARVED_PATIENCE = 10
+/** Shards that were launched ahead of a surge end if it has not come within this time. */
+const SPARE_MS = 5000
 /** Partitions move for at most this long before the load is measured again. */
 const MOVING_MS_MAX = 5000
 /** The longest backoff after a shard could not begin, or could not be emptied. */
 const BACKOFF_MS_MAX = 60_000
 
 export interface BalancedShard extends MeteredShard {
-  readonly changes: Pick<MovingShard, 'weighByRecords' | 'weighByFill'>
+  readonly changes: Pick<MovingShard, 'weighByUse' | 'weighByFill'>
   /** Deals the shard's connections to these shards, although their partitions stay. */
   shareConnections(shards: readonly number[]): void
 }
@@ -30,7 +45,7 @@ export interface BalancedShard extends MeteredShard {
 export interface ShardBalancerOptions {
   readonly clock: Clock
   readonly directory: number
-  readonly scaler: Pick<ShardScaler, 'runningIn' | 'grow' | 'keep' | 'endEmpty' | 'move'>
+  readonly scaler: Pick<ShardScaler, 'runningIn' | 'launch' | 'grow' | 'endSpares' | 'keep' | 'endEmpty' | 'move'>
   readonly shard: (index: number) => BalancedShard
   /** The number of shards that the settings allow the directory. */
   readonly countMax: number
@@ -41,14 +56,19 @@ export interface ShardBalancerOptions {
   readonly log: Log
 }
 
+type PlannedMove = PartitionMove & Pick<WeighedPartition, 'bulk'>
+
 export class ShardBalancer {
   readonly #options: ShardBalancerOptions
   readonly #balance: ShardBalance
   readonly #meter = new LoadMeter()
   #working: Promise<unknown> = Promise.resolve()
   #growAtMs = 0
+  #sparesEndAtMs = Number.POSITIVE_INFINITY
   #gatherAtMs = 0
   #gatherBackoffMs = 0
+  /** The last reason that was logged for partitions that stayed. It is forgotten when one moves. */
+  #loggedReason = ''
   #isClosed = false
 
   constructor(options: ShardBalancerOptions) {
@@ -61,7 +81,7 @@ export class ShardBalancer {
   /** Starts no further change, and resolves when the one in flight has ended. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#working.catch(() => undefined)
+    await this.#working.then(() => this.#options.scaler.endSpares(this.#options.directory)).catch(() => undefined)
   }
 
   get #running(): number[] {
@@ -90,50 +110,69 @@ export class ShardBalancer {
     const { clock, scaler, directory, countMax } = this.#options
     const loads = this.#measure()
     const nowMs = clock.nowMs()
-    const { count, spreads } = this.#balance.measured(nowMs, loads, nowMs < this.#growAtMs ? loads.length : countMax)
-    if (count > loads.length) await this.#grow(count)
+    const plan = this.#balance.measured(nowMs, loads, nowMs < this.#growAtMs ? loads.length : countMax)
+    const { count, spreads } = plan
+    // The partitions are weighed while their takers begin.
+    const [weighed] = await Promise.all([
+      Promise.all(spreads.map((spread) => this.#weigh(spread))),
+      count > loads.length ? this.#grow(count, countAfter(plan, loads, countMax)) : this.#endSparesIfDue(nowMs),
+    ])
     await scaler.keep(directory, Math.min(count, this.#running.length))
-    if (spreads.length > 0) await this.#spread(spreads, loads)
+    if (spreads.length > 0) await this.#spread(spreads, weighed, loads)
     if (count < loads.length) await this.#gather(count, loads)
     // The work of a change is no load.
     if (count !== loads.length || spreads.length > 0) this.#measure()
+    if (count < countMax && loads.some(isFull)) return FULL_MEASURE_MS
     return loads.every(({ ran }) => ran < IDLE_SHARE) && count === loads.length ? IDLE_MEASURE_MS : MEASURE_MS
   }
 
-  async #grow(wanted: number): Promise<void> {
-    const { clock, scaler, directory, roomFor, log } = this.#options
+  /** The shards up to `next` are launched too, and get ready while the wanted ones take their partitions. */
+  async #grow(wanted: number, next: number): Promise<void> {
+    const { clock, scaler, directory, roomFor, lightMsMin, log } = this.#options
     const before = this.#running.length
     const startedMs = clock.nowMs()
-    const count = await roomFor(wanted)
+    const allowed = await roomFor(next)
+    const count = Math.min(wanted, allowed)
     const onFailure = (error: Error) =>
       log.warn({ err: error }, 'a shard could not begin: the node goes on with those that it has')
+    scaler.launch(directory, allowed)
     if (count > before) await scaler.grow(directory, count).catch(onFailure)
     const shards = this.#running.slice(before)
     if (shards.length > 0) log.info({ shards, tookMs: Math.round(clock.nowMs() - startedMs) }, 'shards have begun')
     if (this.#running.length < wanted) this.#growAtMs = clock.nowMs() + BACKOFF_MS_MAX
+    this.#sparesEndAtMs = clock.nowMs() + Math.min(SPARE_MS, lightMsMin)
+  }
+
+  async #endSparesIfDue(nowMs: number): Promise<void> {
+    if (nowMs < this.#sparesEndAtMs) return
+    this.#sparesEndAtMs = Number.POSITIVE_INFINITY
+    await this.#options.scaler.endSpares(this.#options.directory)
+  }
+
+  #weigh({ from, by }: Spread): Promise<readonly WeighedPartition[]> {
+    const { changes } = this.#options.shard(this.#running[from]!)
+    return by === 'fill' ? changes.weighByFill() : changes.weighByUse(LIMITS.partitionsWeighedMax)
   }
 
   /** If a full shard can give no partition away, all shards of the directory take some of its connections. */
-  async #spread(all: readonly Spread[], loads: readonly ShardLoad[]): Promise<void> {
+  async #spread(
+    all: readonly Spread[],
+    weighed: readonly (readonly WeighedPartition[])[],
+    loads: readonly ShardLoad[],
+  ): Promise<void> {
     const { clock, shard } = this.#options
     const running = this.#running
     const spreads = all.filter(({ to }) => to < running.length)
-    const plan = async ({ from, to, by }: Spread) => {
-      const giver = shard(running[from]!)
+    const planned = spreads.flatMap((spread) => {
+      const { from, to, by } = spread
       // A connection that serves many partitions follows none of them. The others follow theirs after the moves.
-      giver.shareConnections([running[from]!, running[to]!])
-      const weighed = await (by === 'fill'
-        ? giver.changes.weighByFill()
-        : giver.changes.weighByRecords(LIMITS.partitionsWeighedMax))
-      return movesOf(
-        partitionsToMove(loads[from]![by], (loads[to] ?? NO_LOAD)[by], weighed),
-        running[from]!,
-        running[to]!,
-      )
-    }
-    const moved = await this.#move(await Promise.all(spreads.map(plan)), 'spread')
-    for (const [i, spread] of spreads.entries()) {
-      if (moved[i]! > 0) continue
+      shard(running[from]!).shareConnections([running[from]!, running[to]!])
+      const leaving = partitionsToMove(loads[from]![by], (loads[to] ?? NO_LOAD)[by], weighed[all.indexOf(spread)]!)
+      return movesOf(leaving, running[from]!, running[to]!)
+    })
+    const givers = await this.#move(planned, loads, 'spread')
+    for (const spread of spreads) {
+      if (givers.has(running[spread.from]!)) continue
       if (running.length > 2) shard(running[spread.from]!).shareConnections(running)
       this.#balance.stayed(clock.nowMs(), spread)
     }
@@ -147,9 +186,8 @@ export class ShardBalancer {
     if (clock.nowMs() >= this.#gatherAtMs) {
       const plan = async (from: number, i: number) =>
         movesOf(await shard(from).changes.weighByFill(), from, homes[count + i]!)
-      const planned = await Promise.all(leaving.map(plan))
-      const moved = await this.#move(planned, 'gathered')
-      const isStuck = planned.some((moves) => moves.length > 0) && moved.every((each) => each === 0)
+      const planned = (await Promise.all(leaving.map(plan))).flat()
+      const isStuck = planned.length > 0 && (await this.#move(planned, loads, 'gathered')).size === 0
       this.#gatherBackoffMs = isStuck ? Math.min(BACKOFF_MS_MAX, lightMsMin, 2 * this.#gatherBackoffMs + MEASURE_MS) : 0
       this.#gatherAtMs = clock.nowMs() + this.#gatherBackoffMs
     }
@@ -158,26 +196,32 @@ export class ShardBalancer {
     if (shards.length > 0) log.info({ shards }, 'shards have ended')
   }
 
-  /** Each list has the moves between two shards. Resolves to how many of each have happened. */
-  async #move(lists: readonly (readonly PartitionMove[])[], how: 'spread' | 'gathered'): Promise<number[]> {
+  /** The takers work side by side, each on one round at a time. Resolves to the shards that have given a partition. */
+  async #move(planned: readonly PlannedMove[], loads: readonly ShardLoad[], how: 'spread' | 'gathered') {
     const { clock, scaler, log } = this.#options
     const startedMs = clock.nowMs()
-    const counts = lists.map(() => 0)
-    for (let at = 0; !this.#isClosed && clock.nowMs() < startedMs + MOVING_MS_MAX; at += LIMITS.partitionsMovedMax) {
-      const moves = lists.flatMap((list) => list.slice(at, at + LIMITS.partitionsMovedMax))
+    const byTaker = Array.from(Map.groupBy(planned, ({ to }) => to).values(), roundsOf)
+    const moved: PartitionMove[] = []
+    let obstacle: Obstacle | null = null
+    for (let round = 0; !this.#isClosed && clock.nowMs() < startedMs + MOVING_MS_MAX; round++) {
+      const moves = byTaker.flatMap((rounds) => rounds[round] ?? [])
       if (moves.length === 0) break
-      for (const { from } of await scaler.move(moves, CHECKPOINT_MS_MAX))
-        counts[lists.findIndex((list) => list[0]?.from === from)]!++
+      const obstacles = await scaler.move(moves, loads.some(isStarved) ? STARVED_PATIENCE : 1)
+      moved.push(...moves.filter((_, i) => obstacles[i] === null))
+      obstacle ??= obstacles.find((each) => each !== null) ?? null
     }
+
     const tookMs = Math.round(clock.nowMs() - startedMs)
-    for (const [i, partitions] of counts.entries()) {
-      if (partitions > 0)
-        log.info({ from: lists[i]![0]!.from, to: lists[i]![0]!.to, partitions, tookMs }, `the load is ${how}`)
-    }
-    return counts
+    const byGiver = Map.groupBy(moved, ({ from }) => from)
+    for (const [from, own] of byGiver)
+      log.info({ from, to: own[0]!.to, partitions: own.length, tookMs }, `the load is ${how}`)
+    const reason = moved.length > 0 ? '' : (obstacle?.reason ?? '')
+    if (reason !== '' && reason !== this.#loggedReason) log.info({ reason }, 'no partition can change its shard now')
+    this.#loggedReason = reason
+    return new Set(byGiver.keys())
   }
 }
 
-function movesOf(partitions: readonly OwnedPartition[], from: number, to: number): PartitionMove[] {
-  return partitions.map(({ topicId, partition, isInternal }) => ({ topicId, partition, isInternal, from, to }))
+function movesOf(partitions: readonly WeighedPartition[], from: number, to: number): PlannedMove[] {
+  return partitions.map(({ topicId, partition, bulk }) => ({ topicId, partition, bulk, from, to }))
 }

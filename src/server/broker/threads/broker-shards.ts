@@ -27,7 +27,6 @@ import type { UnknownPartition } from '../../../storage/shard-storage/unknown-pa
 import type { ConnectionList } from '../../api/connection-list.ts'
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
 import type { RequestFaults } from '../../net/requests.ts'
-import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import { type ClosedLogs, divideDrains, drainsMaxOf } from '../../shard/reports/closed-logs.ts'
 import type { ShardTraffic } from '../../shard/reports/led-traffic.ts'
 import type { CallingThread } from '../calling-thread.ts'
@@ -151,8 +150,8 @@ export class BrokerShards {
   }
 
   /** The shards that run at this moment, by their numbers. */
-  get relocating(): Map<number, RelocatingShard> {
-    return new Map(this.all.map(({ index, relocation }) => [index, relocation]))
+  get byNumber(): Map<number, ShardHandle> {
+    return new Map(this.all.map((shard) => [shard.index, shard]))
   }
 
   at(index: number): ShardHandle {

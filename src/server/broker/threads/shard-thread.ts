@@ -262,7 +262,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
 
       state: () => loop.state(),
       groupLags: () => shard.betweenMoves(() => shard.reports.groupLags(LIMITS)),
-      groupSizes: () => shard.betweenMoves(() => shard.reports.groupSizes(LIMITS.groupSizesMax)),
+      groupSizes: async () => shard.reports.groupSizes(LIMITS.groupSizesMax),
       clientMetrics: () => shard.telemetry.report(),
       partitionOffsets: () => shard.betweenMoves(() => shard.reports.partitionOffsets(LIMITS.partitionOffsetsMax)),
       topicSizes: () => shard.betweenMoves(() => shard.reports.topicSizes()),
@@ -292,7 +292,6 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       relocate: (step, args) =>
         turns.run(0, async () => {
           const result: unknown = await Reflect.apply(shard.relocation[step], shard.relocation, args)
-          if (step === 'endSwitch') loop.connections.follow()
           shard.core.wakeAgain()
           return result
         }),

@@ -1,12 +1,14 @@
-// The steps that a shard takes when partitions move between the shards of a log directory, and when shards begin and
-// end. The control thread calls them: see server/broker/scaling/README.md. The *giver* is the shard that has a
-// partition, and the *taker* is the one that gets it.
+// The steps that a shard takes when partitions move, and when shards begin and end. The control thread calls them: see
+// server/broker/scaling/README.md. The *giver* is the shard that has a partition, and the *taker* is the one that gets
+// it.
 //
 // No step rejects, unless the broker cannot go on. Each ends even if the shard's log directory fails.
 
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ImageCopy } from '../../../cluster/metadata/image.ts'
-import type { MovedLog } from '../../../storage/shard-storage/log-moves.ts'
+import type { MovedLog } from '../../../storage/log/moved-log.ts'
+import type { MovedFiles } from '../../../storage/shard-storage/log-moves.ts'
+import type { Obstacle } from '../../../storage/shard-storage/obstacles.ts'
 import type { ShardSet } from '../../../storage/shard-storage/placement.ts'
 import type { RoutesCopy } from '../../../storage/shard-storage/routes.ts'
 import type { MovedQueue } from '../share/moved-queue.ts'
@@ -14,12 +16,15 @@ import type { MovedQueue } from '../share/moved-queue.ts'
 export interface OwnedPartition {
   readonly topicId: Uuid
   readonly partition: number
-  readonly isInternal: boolean
 }
 
-/** The weights of one list have the same unit. */
 export interface WeighedPartition extends OwnedPartition {
+  /** The weights of one list have the same unit. */
   readonly weight: number
+  /** Its share of what one move should carry. */
+  readonly bulk: number
+  /** Such a partition has a coordinator, and stays on its shard. */
+  readonly isInternal: boolean
 }
 
 export interface PartitionMove extends OwnedPartition {
@@ -35,29 +40,28 @@ export interface FrozenPartition {
 }
 
 export interface MovingShard {
-  /** Samples how many records the shard appends to each partition, and resolves to the busiest ones. */
-  weighByRecords(countMax: number): Promise<readonly WeighedPartition[]>
+  /** Samples the appends and reads of each partition, and resolves to the busiest ones. */
+  weighByUse(countMax: number): Promise<readonly WeighedPartition[]>
   /** Resolves to every partition of the shard, with its part of the shard's fill. */
   weighByFill(): Promise<readonly WeighedPartition[]>
-  /**
-   * A giver or taker does beforehand what would make the moves slow. Resolves to false if its disk has no room, or if
-   * a checkpoint takes longer than this.
-   */
-  prepareMoves(moves: readonly PartitionMove[], checkpointMsMax: number): Promise<boolean>
+  /** Resolves to the moves of the partitions whose files a start has found in another log directory. */
+  displacedMoves(): Promise<readonly PartitionMove[]>
+  /** A giver or taker does beforehand what does not depend on the ends of the logs. */
+  prepareMoves(moves: readonly PartitionMove[], checkpointMsMax: number): Promise<Obstacle | null>
 
-  // A move, in this order. No metadata is applied meanwhile.
-  /** Every shard stops its appends. Resolves to whether each partition may move. `endMoves` follows in any case. */
-  holdPartitions(moves: readonly PartitionMove[]): Promise<readonly boolean[]>
-  /** A giver drains the logs. Resolves to the partitions that can leave it. */
-  freezePartitions(moves: readonly PartitionMove[]): Promise<readonly FrozenPartition[]>
-  /** A taker opens the logs, and makes their rows durable. Resolves to the moves that it has taken. */
-  takePartitions(frozen: readonly FrozenPartition[]): Promise<readonly PartitionMove[]>
-  /** A giver closes those logs and removes their rows. It goes on with its other frozen ones. */
-  releasePartitions(taken: readonly PartitionMove[]): Promise<void>
-  /** A taker lets those logs change again. Until then it refuses appends, so no shard may send any. */
-  thawPartitions(taken: readonly PartitionMove[]): Promise<void>
-  /** Every shard routes those partitions to their takers, and resumes its appends. */
+  // A move, in this order. No metadata is applied meanwhile. A list of results has one for each move.
+  /** Every shard stops its appends, and waits for those in flight. `endMoves` follows in any case. */
+  holdPartitions(moves: readonly PartitionMove[], files: MovedFiles, waitMsMax: number): Promise<(Obstacle | null)[]>
+  /** A giver drains the logs, and describes the partitions. */
+  freezePartitions(moves: readonly PartitionMove[]): Promise<(FrozenPartition | Obstacle)[]>
+  /** A taker opens the logs, and makes their rows durable. */
+  takePartitions(frozen: readonly FrozenPartition[]): Promise<Obstacle | null>
+  /** A giver closes the logs, and a taker begins to accept appends. Until both have, no shard may send any. */
+  switchPartitions(taken: readonly PartitionMove[]): Promise<void>
+  /** Every shard routes those partitions to their takers, and resumes its appends. A giver then removes its rows. */
   endMoves(taken: readonly PartitionMove[]): Promise<void>
+  /** A taker lets the files of its new logs change again. */
+  thawPartitions(): Promise<void>
 }
 
 export interface ChangingShard extends MovingShard {

@@ -4,7 +4,6 @@
 // Owner: the shard. The control thread reads the result from the counters, which wakes nobody.
 
 import { COUNTER } from '../../../base/observe/counters.ts'
-import type { Coordinators } from '../coordinators/coordinators.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardPart } from '../shard-part.ts'
 
@@ -12,7 +11,6 @@ import type { ShardPart } from '../shard-part.ts'
 export const PARTITION_FILL = 1 / 200_000
 
 /** The part may rest, since no Produce or Fetch changes the fill. */
-export function fillGauge({ shardIndex, routes, counters }: ShardCore, coordinators: Coordinators): ShardPart {
-  const fill = () => routes.placement.partitionCountOf(shardIndex) * PARTITION_FILL + coordinators.fill
-  return { run: () => counters.set(COUNTER.fill, fill()) }
+export function fillGauge({ shardIndex, routes, counters }: ShardCore): ShardPart {
+  return { run: () => counters.set(COUNTER.fill, routes.placement.partitionCountOf(shardIndex) * PARTITION_FILL) }
 }

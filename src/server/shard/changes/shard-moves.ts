@@ -1,196 +1,213 @@
-// A shard's part in moving partitions between the shards of its log directory. changing-shard.ts describes the steps,
-// and storage/shard-storage/log-moves.ts says why a crash at any of them loses nothing.
+// A shard's part in moving partitions to other shards, of the same log directory or of another. changing-shard.ts
+// describes the steps, and storage/shard-storage/log-moves.ts says why a crash at any of them loses nothing.
 //
 // Owner: the shard. It takes part in one move at a time, which may have many partitions.
 
-import { forEachLimited } from '../../../base/lib/limited.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
+import type { MovedLog } from '../../../storage/log/moved-log.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import type { FrozenLog } from '../../../storage/shard-storage/log-moves.ts'
+import type { MovedFiles } from '../../../storage/shard-storage/log-moves.ts'
+import {
+  BUSY,
+  DAMAGED,
+  GONE,
+  GROWING,
+  LOST,
+  type Obstacle,
+  UNCOMMITTED,
+  UNSETTLED,
+} from '../../../storage/shard-storage/obstacles.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { PartitionUsers } from '../partition-users.ts'
 import type { ShardParts } from '../shard-parts.ts'
 import type { MovedQueue } from '../share/moved-queue.ts'
 import type { FrozenPartition, MovingShard, OwnedPartition, PartitionMove, WeighedPartition } from './changing-shard.ts'
-import { PARTITION_FILL } from './fill.ts'
-
-/** How long the load of the partitions is sampled. */
-const SAMPLE_MS = 500
-/** A shard has four threads for fsyncs, and these keep them busy. */
-const LOGS_AT_ONCE = 64
+import { weighByFill, weighByUse } from './weights.ts'
 
 /** A partition between `holdPartitions` and `endMoves`. */
 interface Held {
   readonly route: PartitionRoute
   readonly move: PartitionMove
-  /** The giver has these two from `freezePartitions` until `releasePartitions`. */
-  frozen: FrozenLog | null
+  /** The log that this shard has frozen. */
+  frozen: PartitionLog | null
+  /** The queues that have no driver at the moment. Whichever shard has the partition in the end resumes them. */
   queues: readonly MovedQueue[]
-  /** The taker has this from `takePartitions` on. */
-  arrived: PartitionLog | null
 }
 
 export class ShardMoves implements MovingShard {
   protected readonly shard: ShardParts
   readonly #users: PartitionUsers
   readonly #held = new Map<PartitionRoute, Held>()
+  #files: MovedFiles = 'shared'
+  #waitMsMax = 0
+  /** The logs that this shard has taken, until `thawPartitions`. */
+  readonly #arrived: PartitionLog[] = []
 
   constructor(shard: ShardParts, users: PartitionUsers) {
     this.shard = shard
     this.#users = users
   }
 
-  /** It visits all logs twice, which is cheap because it is rare. */
-  async weighByRecords(countMax: number): Promise<WeighedPartition[]> {
-    const { logs, core } = this.shard
-    const before = new Map(Array.from(logs.manager.logs, (log) => [log, log.endOffset]))
-    await core.clock.sleep(SAMPLE_MS)
-    const weighed: WeighedPartition[] = []
-    for (const [{ identity, endOffset, isClosed }, offset] of before) {
-      if (endOffset > offset && !isClosed) weighed.push(weigh(this.#routeOf(identity)!, endOffset - offset))
-    }
-    return weighed.sort((a, b) => b.weight - a.weight).slice(0, countMax)
+  weighByUse(countMax: number): Promise<WeighedPartition[]> {
+    return weighByUse(this.shard, countMax)
   }
 
   async weighByFill(): Promise<WeighedPartition[]> {
-    const { logs, coordination } = this.shard
-    const fillOf = ({ handle }: PartitionRoute) => PARTITION_FILL + coordination.coordinators.fillOf(handle)
-    return logs.manager.localRoutes().map((route) => weigh(route, fillOf(route)))
+    return weighByFill(this.shard)
   }
 
-  prepareMoves(moves: readonly PartitionMove[], checkpointMsMax: number): Promise<boolean> {
-    const { logs } = this.shard
-    const leaving = moves.flatMap((move) => this.#routeOf(move) ?? []).filter((route) => this.#isOwn(route))
-    return this.unlessLost(() => logs.moves.prepare(leaving, checkpointMsMax), false)
+  /** A log that is offline stays, and so does its evidence for the next start. */
+  async displacedMoves(): Promise<PartitionMove[]> {
+    const { logs, routes } = this.shard
+    const { directories } = logs.storage
+    const displaced = [...directories.displaced]
+    directories.forgetDisplaced()
+    return displaced.flatMap(({ topicId, partition, foundIn }, turn) => {
+      const route = this.#routeOf({ topicId, partition })
+      if (route?.log?.isClosed !== false) return []
+      const takers = routes.placement.candidatesFor({ topic: route.topic.image }, foundIn)
+      return { topicId, partition, from: route.shard, to: takers[turn % takers.length]! }
+    })
   }
 
-  async holdPartitions(moves: readonly PartitionMove[]): Promise<boolean[]> {
-    const routes = moves.map((move) => {
+  prepareMoves(moves: readonly PartitionMove[], checkpointMsMax: number): Promise<Obstacle | null> {
+    const { logs, core } = this.shard
+    const leaving = moves.filter(({ from }) => from === core.shardIndex).flatMap((move) => this.#routeOf(move) ?? [])
+    const isTaker = moves.some(({ to }) => to === core.shardIndex)
+    const prepare = async () =>
+      (await logs.moves.prepareToGive(leaving)) ?? (isTaker ? logs.moves.prepareToTake(checkpointMsMax) : null)
+    return this.unlessLost(prepare, LOST)
+  }
+
+  async holdPartitions(moves: readonly PartitionMove[], files: MovedFiles, waitMsMax: number) {
+    this.#files = files
+    this.#waitMsMax = waitMsMax
+    const obstacles = moves.map((move) => {
       const route = this.#routeOf(move)
       // The metadata may have changed since the move was planned.
-      if (route?.placement !== 'here' || route.shard !== move.from || this.shard.features.pins(route)) return null
-      this.#held.set(route, { route, move, frozen: null, queues: [], arrived: null })
-      return route
+      if (route?.placement !== 'here' || route.shard !== move.from) return GONE
+      if (this.#isServing && this.shard.features.pins(route)) return GROWING
+      this.#held.set(route, { route, move, frozen: null, queues: [] })
+      return null
     })
-    const busy = await this.#users.hold([...this.#held.keys()])
-    return routes.map((route) => route !== null && !busy.has(route))
+    if (!this.#isServing) return obstacles
+    const busy = await this.#users.hold([...this.#held.keys()], waitMsMax)
+    return moves.map((move, i) => obstacles[i] ?? (busy.has(this.#routeOf(move)!) ? UNCOMMITTED : null))
   }
 
-  freezePartitions(moves: readonly PartitionMove[]): Promise<FrozenPartition[]> {
+  freezePartitions(moves: readonly PartitionMove[]): Promise<(FrozenPartition | Obstacle)[]> {
     const { logs } = this.shard
     const all = moves.map((move) => this.#heldOf(move))
+    const routes = all.map(({ route }) => route)
     const freeze = async () => {
-      const idle = await this.#users.whenIdle(all.map(({ route }) => route))
-      const leaving = all.filter(({ route }) => idle.has(route) && logs.moves.mayMove(route))
-      const withoutLog = leaving.filter(({ route }) => route.log === null)
-      const withLog = leaving.filter(({ route }) => route.log !== null)
-      const frozen: FrozenPartition[] = withoutLog.flatMap((held) => this.#giveWithoutLog(held))
-      await forEachLimited(withLog, LOGS_AT_ONCE, async (held) => {
-        held.frozen = await logs.moves.freeze(held.route)
-      })
-      await logs.moves.separate(withLog.flatMap((held) => held.frozen ?? []))
-      for (const held of withLog) frozen.push(...(await this.#describe(held)))
-      return frozen
+      const idle = this.#isServing ? await this.#users.whenIdle(routes, this.#waitMsMax) : null
+      const obstacles = routes.map((route) => idle && (idle.has(route) ? logs.moves.obstacleOf(route) : BUSY))
+      const leaving = all.filter((_, i) => obstacles[i] === null)
+      for (const held of leaving) held.frozen = held.route.log
+      const results = new Map(leaving.map((held) => [held, held.frozen === null ? this.#giveWithoutLog(held) : null]))
+      const frozen = leaving.filter((held) => held.frozen !== null)
+      const described = await logs.moves.freeze(
+        frozen.map((held) => held.frozen!),
+        this.#files,
+      )
+      for (const [i, held] of frozen.entries()) results.set(held, this.#withQueues(held, described[i]!))
+      return all.map((held, i) => obstacles[i] ?? results.get(held)!)
     }
-    return this.unlessLost(freeze, [])
+    return this.unlessLost(
+      freeze,
+      moves.map(() => LOST),
+    )
   }
 
-  takePartitions(all: readonly FrozenPartition[]): Promise<PartitionMove[]> {
-    const { logs, routes, features } = this.shard
+  /** The route changes at once, because any request could open an empty log here. */
+  #giveWithoutLog({ route, move }: Held): FrozenPartition | Obstacle {
+    const { logs, replication } = this.shard
+    if (replication?.emptyPartitions.giveUp(route) === false) return UNSETTLED
+    logs.manager.handOver(route, move.to)
+    return { move, log: null, queues: [] }
+  }
+
+  #withQueues(held: Held, log: MovedLog): FrozenPartition | Obstacle {
+    const shareGroups = this.shard.shareGroups.built
+    // A reader may have found damage meanwhile, whose repair goes on here.
+    if (this.#isServing && held.frozen!.damage !== null) return DAMAGED
+    const queues = shareGroups === null ? [] : shareGroups.shares.partitions.takeAlong(held.route)
+    if (queues === null) return BUSY
+    held.queues = queues
+    return { move: held.move, log, queues }
+  }
+
+  takePartitions(all: readonly FrozenPartition[]): Promise<Obstacle | null> {
+    const { logs, routes } = this.shard
     const take = async () => {
-      const taken: FrozenPartition[] = []
-      await forEachLimited(all, LOGS_AT_ONCE, async (frozen) => {
-        const held = this.#heldOf(frozen.move)
-        if (frozen.log === null) routes.move(held.route, held.move.to)
-        else {
-          held.arrived = await logs.moves.take(held.route, frozen.log)
-          if (held.arrived === null) return
-        }
-        taken.push(frozen)
-      })
-      if (taken.some(({ log }) => log !== null)) await logs.storage.checkpointAgain()
-      for (const { move, queues } of taken) {
-        const { route } = this.#heldOf(move)
-        if (route.log !== null) features.onArrived(route.log)
-        this.#resumeQueues(route, queues)
+      const moved = new Map<PartitionRoute, MovedLog>()
+      for (const { move, log, queues } of all) {
+        const held = this.#heldOf(move)
+        held.queues = queues
+        if (log === null) routes.move(held.route, move.to)
+        else moved.set(held.route, log)
       }
-      return taken.map(({ move }) => move)
+      if (moved.size > 0) await logs.moves.take(moved, this.#files)
+      this.#arrived.push(...Array.from(moved.keys(), ({ log }) => log!))
+      return null
     }
-    return this.unlessLost(take, [])
+    return this.unlessLost(take, LOST)
   }
 
-  async releasePartitions(taken: readonly PartitionMove[]): Promise<void> {
-    this.shard.counters.add(COUNTER.partitionsMoved, taken.length)
-    const given = taken.flatMap((move) => {
-      const held = this.#heldOf(move)
-      const { frozen } = held
-      held.frozen = null
-      held.queues = []
-      return frozen === null ? [] : [{ frozen, shard: move.to }]
-    })
-    await this.unlessLost(() => this.shard.logs.moves.release(given), undefined)
-  }
-
-  async thawPartitions(taken: readonly PartitionMove[]): Promise<void> {
-    for (const move of taken) this.#heldOf(move).arrived?.endMove()
+  async switchPartitions(taken: readonly PartitionMove[]): Promise<void> {
+    const { core, logs, counters, features } = this.shard
+    for (const { route, move, frozen } of taken.map((each) => this.#heldOf(each))) {
+      if (move.from !== core.shardIndex) continue
+      counters.add(COUNTER.partitionsMoved, 1)
+      if (frozen !== null) logs.moves.give(route, move.to, this.#files)
+    }
+    for (const log of this.#arrived) {
+      log.endMove()
+      features.onArrived(log)
+    }
   }
 
   async endMoves(taken: readonly PartitionMove[]): Promise<void> {
-    const { logs, routes } = this.shard
+    const { core, logs, routes, shareGroups } = this.shard
     const moved = new Set(taken.map((move) => this.#heldOf(move)))
     for (const held of this.#held.values()) {
       const { route, move, frozen, queues } = held
-      routes.move(route, moved.has(held) ? move.to : move.from)
+      const owner = moved.has(held) ? move.to : move.from
+      // A taker whose directory has failed may have opened the log.
+      if (owner !== core.shardIndex && route.log !== null) logs.manager.handOver(route, owner)
+      routes.move(route, owner)
+      if (moved.has(held) && this.#files === 'copied') routes.vacate(route, move.from)
+      if (owner !== core.shardIndex) continue
       if (frozen !== null) logs.moves.thaw(frozen)
-      this.#resumeQueues(route, queues)
+      for (const queue of queues) shareGroups.get().shares.partitions.resume(route, queue)
     }
     this.#held.clear()
     this.#users.resume()
+    const given = [...moved].flatMap(({ frozen }) => frozen ?? [])
+    await this.unlessLost(() => logs.moves.release(given, this.#files), undefined)
+  }
+
+  async thawPartitions(): Promise<void> {
+    for (const log of this.#arrived.splice(0)) this.shard.logs.moves.thaw(log)
   }
 
   /** Resolves to `ifLost` as soon as the log directory has failed, since work that waits for it never ends. */
   protected async unlessLost<Result>(work: () => Promise<Result>, ifLost: Result): Promise<Result> {
     const { directory } = this.shard.logs
-    return (await directory.use(() => directory.unlessLost(work(), ifLost))) ?? ifLost
+    const result = await directory.use(() => directory.unlessLost(work(), ifLost))
+    return result === undefined ? ifLost : result
   }
 
-  /** The route changes at once, because any request could open an empty log here. */
-  #giveWithoutLog({ route, move }: Held): FrozenPartition[] {
-    const { logs, replication } = this.shard
-    if (replication?.emptyPartitions.giveUp(route) === false) return []
-    logs.manager.handOver(route, move.to)
-    return [{ move, log: null, queues: [] }]
-  }
-
-  async #describe(held: Held): Promise<FrozenPartition[]> {
-    const { logs, shareGroups } = this.shard
-    if (held.frozen === null) return []
-    const log = await logs.moves.describe(held.frozen.log)
-    // A reader may have found damage meanwhile, whose repair goes on here.
-    if (held.frozen.log.damage !== null) return []
-    const queues = shareGroups.built === null ? [] : shareGroups.built.shares.partitions.takeAlong(held.route)
-    if (queues === null) return []
-    held.queues = queues
-    return [{ move: held.move, log, queues }]
-  }
-
-  #resumeQueues(route: PartitionRoute, queues: readonly MovedQueue[]): void {
-    for (const queue of queues) this.shard.shareGroups.get().shares.partitions.resume(route, queue)
-  }
-
-  #isOwn({ shard, placement }: PartitionRoute): boolean {
-    return shard === this.shard.core.shardIndex && placement === 'here'
+  /** Displaced partitions move before anything uses them, in whatever state recovery has left them. */
+  get #isServing(): boolean {
+    return this.#files !== 'displaced'
   }
 
   #heldOf(move: PartitionMove): Held {
     return this.#held.get(this.#routeOf(move)!)!
   }
 
-  #routeOf({ topicId, partition }: Omit<OwnedPartition, 'isInternal'>): PartitionRoute | undefined {
+  #routeOf({ topicId, partition }: OwnedPartition): PartitionRoute | undefined {
     return this.shard.routes.topicById(topicId)?.partitions[partition]
   }
-}
-
-function weigh({ topic, partition }: PartitionRoute, weight: number): WeighedPartition {
-  return { topicId: topic.image.topicId, partition, isInternal: topic.isInternal, weight }
 }

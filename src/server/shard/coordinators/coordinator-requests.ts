@@ -3,9 +3,6 @@
 // Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the
 // client's version. The response lends its bytes too. These messages take no credits, because some wait for minutes.
 // Each request gets exactly one response message, even if it is cancelled.
-//
-// A coordinator that moves to another shard stays on its broker. So its requests are repeated here, as a client would
-// repeat them. Some clients would also join their group anew.
 
 import type { Pieces } from '../../../base/memory/pieces.ts'
 import type { Caller } from '../../../base/model/caller.ts'
@@ -54,19 +51,12 @@ import { CoordinatorCancel, CoordinatorMessage, CoordinatorResponseMessage } fro
 import { ticketOf } from '../cross-shard/messages/message.ts'
 import type { Requester as RingRequester } from '../cross-shard/shard-channels.ts'
 import { INTERNAL_CALLER } from '../inter-broker/local-broker.ts'
-import type { MovingPartitions } from '../moving-partitions.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { AnyCoordinator, Requester } from './coordinator.ts'
 import type { Coordinators } from './coordinators.ts'
 
 /** The bytes come from another shard, so their decoded size is bounded by the objects that they were encoded from. */
 const DECODED_BYTES_MAX = 2 ** 40
-
-/** It stands for the error of a coordinator that is moving, and never reaches a client. */
-const MOVING = -2 as ErrorCode
-const REPEAT_MS = 5
-/** Markers take milliseconds. After 5 s the client gets the coordinator's own response. */
-const REPEATS_MAX = 1000
 
 /** The APIs that coordinators serve, by key. */
 const codecs: ReadonlyMap<number, AnyCodec> = new Map(
@@ -104,15 +94,8 @@ const codecs: ReadonlyMap<number, AnyCodec> = new Map(
 /** JoinGroup and SyncGroup get their response when the rest of the group has joined, which may take minutes. */
 const waitsForOthers = ({ key }: AnyCodec): boolean => key === joinGroupCodec.key || key === syncGroupCodec.key
 
-/** A repeated EndTxn finds the transaction busy with the end that it has begun, and kafkajs would not try again. */
-function meetsItself(response: unknown, repeats: number): boolean {
-  const isBusy = (response as { errorCode?: number } | null)?.errorCode === ErrorCode.ConcurrentTransactions
-  return isBusy && repeats > 0 && repeats < REPEATS_MAX
-}
-
 export interface CoordinatorRequestsOptions
-  extends Pick<ShardCore, 'shardIndex' | 'routes' | 'arenas' | 'channels' | 'metadataVersion' | 'wake' | 'clock'> {
-  moving: Pick<MovingPartitions, 'isUnsettled'>
+  extends Pick<ShardCore, 'shardIndex' | 'routes' | 'arenas' | 'channels' | 'metadataVersion' | 'wake'> {
   coordinators: Coordinators
   /** The memory for messages, which are short-lived. */
   pieces: Pieces
@@ -140,16 +123,11 @@ export class CoordinatorRequests {
       route: PartitionRoute | undefined,
       codec: Codec<Request, Response>,
       request: Request,
-      repeats = 0,
     ): Promise<CoordinatorResult<Response>> =>
-      route?.moved?.then(() => sendTo(route, codec, request, repeats)) ??
       new Promise((resolve) => {
         const onResponse = (response: unknown, error: ErrorCode) => {
           call.onGone = null
-          const repeat = () => sendTo(route, codec, request, repeats + 1)
-          if (error === MOVING || meetsItself(response, repeats))
-            resolve(this.#options.clock.sleep(REPEAT_MS).then(repeat))
-          else resolve(response === null ? { response, error } : { response: response as Response, error: null })
+          resolve(response === null ? { response, error } : { response: response as Response, error: null })
         }
         const cancel = this.#send({ onResponse }, route, codec, apiVersion, caller, request)
         if (cancel !== null && waitsForOthers(codec)) call.onGone = cancel
@@ -186,24 +164,18 @@ export class CoordinatorRequests {
       return this.#forward(requester, route, codec, apiVersion, caller, request)
     const coordinator = route === undefined ? undefined : coordinators.byHandle(route.handle)
     if (coordinator === undefined) {
-      requester.onResponse(null, this.#unlessMoving(route, ErrorCode.NotCoordinator))
+      requester.onResponse(null, ErrorCode.NotCoordinator)
       return null
     }
     let hasResponded = false
     const once: Requester = {
       onResponse: (response, error) => {
         hasResponded = true
-        requester.onResponse(response, this.#unlessMoving(route, error))
+        requester.onResponse(response, error)
       },
     }
     const token = coordinator.request(once, codec.key, apiVersion, caller, request)
     return hasResponded ? null : () => coordinator.gone(token)
-  }
-
-  /** The partition's shard decides, because the request's shard may not know of the move yet. */
-  #unlessMoving(route: PartitionRoute | undefined, error: ErrorCode): ErrorCode {
-    const isAbsent = error === ErrorCode.NotCoordinator || error === ErrorCode.CoordinatorLoadInProgress
-    return isAbsent && route !== undefined && this.#options.moving.isUnsettled(route) ? MOVING : error
   }
 
   #forward(
@@ -258,10 +230,9 @@ export class CoordinatorRequests {
       caller: readCaller(reader),
       request: codec.readRequest(reader, apiVersion),
     }))
-    const route = this.#options.routes.byHandle(handle)
     const coordinator = this.#options.coordinators.byHandle(handle)
     if (coordinator === undefined) {
-      this.#respondToShard(thread, ticket, this.#unlessMoving(route, ErrorCode.NotCoordinator), -1, 0)
+      this.#respondToShard(thread, ticket, ErrorCode.NotCoordinator, -1, 0)
       return
     }
     const key = receivedKey(thread, ticket)
@@ -271,13 +242,7 @@ export class CoordinatorRequests {
       this.#received.delete(key)
       const lent = response === null ? -1 : this.#lend((writer) => codec.writeResponse(writer, apiVersion, response))
       const isShort = response !== null && lent < 0
-      this.#respondToShard(
-        thread,
-        ticket,
-        isShort ? ErrorCode.CoordinatorNotAvailable : this.#unlessMoving(route, error),
-        lent,
-        this.#writer.mark,
-      )
+      this.#respondToShard(thread, ticket, isShort ? ErrorCode.CoordinatorNotAvailable : error, lent, this.#writer.mark)
     }
     const token = coordinator.request({ onResponse }, codec.key, apiVersion, caller, request)
     if (!hasResponded) this.#received.set(key, { coordinator, token })

@@ -96,10 +96,6 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     return !this.#isClosed && this.#error === ErrorCode.NotCoordinator
   }
 
-  get isLoading(): boolean {
-    return this.#error === ErrorCode.CoordinatorLoadInProgress
-  }
-
   get isAppending(): boolean {
     return this.#appending.length > 0
   }

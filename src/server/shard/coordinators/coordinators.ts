@@ -21,8 +21,8 @@ import type { ShardCore } from '../shard-core.ts'
 import type { AnyCoordinator, CoordinatorHost } from './coordinator.ts'
 
 const LOADED_AT_ONCE = 4
-/** The limit on bytes replayed between two polls of the sockets. */
-const REPLAYED_BYTES_MAX = 256 << 10
+/** Each load replays this much between two polls of the sockets. */
+const REPLAYED_BYTES_MAX = 64 << 10
 
 /** A kind of coordinator, with the internal topic that holds its state. */
 export interface CoordinatorKind {
@@ -57,7 +57,6 @@ export interface CoordinatorsOptions
 interface Coordinating {
   readonly kind: CoordinatorKind
   readonly coordinator: AnyCoordinator
-  readonly memory: CoordinatorMemory
   leaderEpoch: number
 }
 
@@ -107,21 +106,6 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   /** Returns undefined if this shard does not own the partition, or another node leads it. */
   byHandle(handle: number): AnyCoordinator | undefined {
     return this.#byHandle.get(handle)?.coordinator
-  }
-
-  /** The partitions whose coordinators do not serve yet. */
-  get loading(): PartitionRoute[] {
-    return [...this.#byHandle.values()].flatMap(({ coordinator }) => (coordinator.isLoading ? [coordinator.route] : []))
-  }
-
-  /** The sum of the shares that all kinds take of their limits on memory. */
-  get fill(): number {
-    return this.#options.kinds.reduce((sum, { memory }) => sum + memory.fill, 0)
-  }
-
-  /** Returns the partition's part of `fill`. */
-  fillOf(handle: number): number {
-    return this.#byHandle.get(handle)?.memory.fill ?? 0
   }
 
   topicGrown({ topicId }: TopicImage): void {
@@ -229,7 +213,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     const { shardIndex, nodeId } = this.#options
     const { handle, topic, partition, shard, placement, log } = route
     const { leader, leaderEpoch } = topic.image.partitions[partition]!
-    // A partition that is moving has no coordinator, because its next shard loads one from the log.
+    // A move to another disk is like a change of leader: the next shard loads the coordinator from the log.
     const isLed = shard === shardIndex && placement === 'here' && leader === nodeId && route.moved === null
     const known = this.#byHandle.get(handle)
     const epochsPassed = known === undefined ? 0 : leaderEpoch - known.leaderEpoch
@@ -239,9 +223,8 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     }
     if (known !== undefined) this.#remove(handle)
     if (!isLed) return
-    const memory = kind.memory.part()
-    const coordinator = kind.create(route, this, memory)
-    this.#byHandle.set(handle, { kind, coordinator, memory, leaderEpoch })
+    const coordinator = kind.create(route, this, kind.memory.part())
+    this.#byHandle.set(handle, { kind, coordinator, leaderEpoch })
     if (log === null || log.endOffset === 0) coordinator.open()
     else this.#load(kind, coordinator, log)
   }

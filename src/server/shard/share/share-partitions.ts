@@ -98,11 +98,6 @@ export class SharePartitions implements DriverOwner {
     if (typeof resumed !== 'number') resumed.resume(driver)
   }
 
-  /** The partition leaves this shard. As at a change of its leader, its acquired records will be delivered again. */
-  onLeaving(route: PartitionRoute): void {
-    for (const driver of this.#driversOf(route)) driver.end(ErrorCode.NotLeaderOrFollower)
-  }
-
   // --- requests ------------------------------------------------------------------------------------------------------
 
   async visit(visit: Visit): Promise<VisitResult> {

@@ -25,7 +25,8 @@ export class SegmentList {
     this.#identity = identity
     this.all = all
     this.#rolls = rolls
-    this.#open(this.active)
+    // A segment that comes from another shard keeps its times.
+    if (this.active.openedAtMs === 0) this.#open(this.active)
   }
 
   get active(): Segment {

@@ -83,7 +83,7 @@ export class LogDirectories {
     return found?.path ?? `${this.#root}/${topic}-${partition}`
   }
 
-  /** The partitions whose files are in another log directory. There are none once a start has handed them over. */
+  /** The partitions whose files are in another log directory. There are none once a start hands them over. */
   get displaced(): Iterable<Displaced> {
     return this.#displaced.values()
   }

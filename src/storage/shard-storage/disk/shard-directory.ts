@@ -21,6 +21,8 @@ export interface ShardDirectories {
 export interface Displaced {
   readonly topicId: Uuid
   readonly partition: number
+  /** The index of the log directory that has its files, and their path. */
+  readonly foundIn: number
   readonly path: string
 }
 
