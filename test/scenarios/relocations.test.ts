@@ -187,7 +187,7 @@ test('a group keeps its offsets, and a transaction stays open, while their inter
   await retry(async () => expect(await readCommitted(client, 'ledger', 0)).toEqual(['entry']))
 })
 
-test('a queue moves while a member holds a record, and delivers only that one again', async () => {
+test('a queue moves while a member holds a record, and the member keeps it', async () => {
   await createTopic(client, 'jobs', 1)
   await alterGroup(client, 'workers', { 'share.auto.offset.reset': 'earliest' })
   const jobs = { topicId: (await metadata(client, ['jobs'])).topics[0]!.topicId, partition: 0 }
@@ -211,7 +211,11 @@ test('a queue moves while a member holds a record, and delivers only that one ag
   expect(await next()).toEqual([0, 1])
   await session.acknowledge([acknowledged(jobs, 0, 0, ACCEPT)])
   for (const topic of ['__share_group_state', 'jobs']) await moveOn(admin, topic)
-  expect(await next()).toEqual([1])
+  await produce(client, 'jobs', 0, batchOf(['new']))
+  expect(await next()).toEqual([2])
+  expect(await session.acknowledge([acknowledged(jobs, 1, 2, ACCEPT)])).toMatchObject({
+    partitions: [{ errorCode: None }],
+  })
   session.client.close()
 })
 
@@ -249,7 +253,8 @@ test('a start removes the copy that a kill has interrupted, and serves what an o
 
 test('a directory that fails during the switch leaves the partition where it was, and its copy goes later', async () => {
   const values = await filled('stays', FIRST)
-  faults.arm({ action: 'EIO', calls: ['sync'], path: 'second/stays-0/*', lasting: true })
+  // The first two fsyncs are those of the checkpoint before the switch.
+  faults.arm({ action: 'EIO', calls: ['sync'], path: 'second/*.checkpoint-*', nth: 3, lasting: true })
   await requestMove(admin, 'stays', SECOND)
   expect((await whenMovesEnd(admin)).failures.at(-1)).toMatchObject({ reason: 'a log directory has failed' })
   faults.disarm()
@@ -269,7 +274,7 @@ test('a directory that fails during the switch leaves the partition where it was
 test('a move that has passed its switch and is not undone does not count as cancelled', async () => {
   const values = await filled('late', FIRST)
   // The delay holds the move in its switch, and leaves the command several times what it needs to start.
-  faults.arm({ action: 'delay', calls: ['sync'], path: 'second/late-0/*', delayMicros: 6_000_000 })
+  faults.arm({ action: 'delay', calls: ['sync'], path: 'second/*.checkpoint-*', nth: 3, delayMicros: 6_000_000 })
   await requestMove(admin, 'late', SECOND)
   await until(() => faults.counted > 0)
   const cancelled = millrace('disk cancel')

@@ -1,12 +1,11 @@
 // A partition's row in a checkpoint. checkpoint-part.ts encodes it.
+import { MOVE_COUNTS } from '../log/checkpoint-marks.ts'
 import type { StoredDamage } from '../log/damage.ts'
 import type { ProducerBatch } from '../log/producers/producer-state.ts'
 import type { TransactionalProducer } from '../log/producers/transactions.ts'
 
 /** No segment is so short, so this says that a segment has records, and that its size is unknown. */
 export const UNKNOWN_SIZE = 1
-
-export const MOVE_COUNTS = 1 << 16
 
 export interface SealedSegment {
   readonly baseOffset: number
@@ -27,7 +26,7 @@ export interface PartitionCheckpoint {
   wasCompacted?: true
   /** Its log start may be only the local one: see storage/log/tier-state.ts. */
   isTiered?: true
-  /** The number of times that the log has changed its shard in this run, modulo `MOVE_COUNTS`. It is absent for 0. */
+  /** See `CheckpointMarks`. It is absent for 0. */
   moveCount?: number
   logStartOffset: number
   /** All records before this offset are in fsynced segments. */

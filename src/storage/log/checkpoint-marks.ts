@@ -3,6 +3,8 @@
 // Owner: the shard. storage/shard-storage/checkpoint/row-changes.ts and checkpointer.ts report snapshots and
 // checkpoints. The log itself reports a truncation, and the first gap between its offsets.
 
+export const MOVE_COUNTS = 1 << 16
+
 export class CheckpointMarks {
   /** The number of the last snapshot that has the log's row. */
   #snapshot = 0
@@ -24,7 +26,7 @@ export class CheckpointMarks {
    * would take the new files for damage. Call `PartitionLog.beforeRowChange` before a change.
    */
   listedFrom = 0
-  /** See `PartitionCheckpoint`. */
+  /** The number of times that the log has changed its shard in this run, modulo `MOVE_COUNTS`. */
   moveCount = 0
   /** Recovery may need a journal entry that truncates or voids the partition. */
   isTruncatedInJournal = false

@@ -4,7 +4,7 @@
 // Pure. The data shares objects with the log, so it must be posted before the log changes.
 
 import { LeaderEpochs } from '../../cluster/replication/leader-epochs.ts'
-import { MOVE_COUNTS } from '../journal/checkpoint-row.ts'
+import { MOVE_COUNTS } from './checkpoint-marks.ts'
 import { Damage } from './damage.ts'
 import type { LogIdentity } from './identity.ts'
 import type { PartitionLog } from './partition-log.ts'

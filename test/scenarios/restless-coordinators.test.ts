@@ -1,4 +1,4 @@
-// The partitions of coordinators move between shards, and neither their clients nor a scrape can tell.
+// Shards begin and end around busy coordinators, and neither their clients nor a scrape can tell.
 import { expect, onTestFinished, test } from 'vitest'
 import { endTxnApi } from '../../src/base/wire/generated/26-end-txn.ts'
 import { startBroker } from '../kit/broker-process.ts'
@@ -17,7 +17,7 @@ const END_TXN_VERSION = 1
 const SHARD_WAIT_MS = 2000
 
 test('every commit and every bump of an epoch succeeds, and every scrape has every group once', async () => {
-  const directory = temporaryDirectory('moving-coordinators')
+  const directory = temporaryDirectory('restless-coordinators')
   const httpPort = await freePort()
   const settings = { 'millrace.http.listener': `127.0.0.1:${httpPort}`, 'millrace.journal.bytes': 16 << 20 }
   const broker = await startBroker(restlessOptions({ directory: `${directory}/data`, settings }))
