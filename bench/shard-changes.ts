@@ -160,8 +160,11 @@ async function surge(name: string): Promise<number[]> {
   const broker = await start(name, onHostWith(SURGE_SHARDS + 1))
   await createTopic(await Client.connect(broker.port), 'surge', 128)
   const traffic = { connections: 128, inflight: 5, idempotent: true, batch: writeEvents(root, 'gzip') }
+  const load = { mode: 'produce', port: broker.port, topic: 'surge', acks: -1, ...traffic } as const
+  // The first call builds the generator.
+  await runLoad({ ...load, requestsMax: 1, seconds: 1 })
   const startedMs = Date.now()
-  await runLoad({ mode: 'produce', port: broker.port, topic: 'surge', acks: -1, ...traffic, seconds: SURGE_SECONDS })
+  await runLoad({ ...load, seconds: SURGE_SECONDS })
   await broker.kill()
   if (process.env.SHOW)
     for (const line of broker.log.split('\n'))

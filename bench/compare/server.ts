@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type BrokerProcess, startBroker } from '../../test/kit/broker-process.ts'
+import { type BrokerOptions, type BrokerProcess, startBroker } from '../../test/kit/broker-process.ts'
 import { NodeProcess } from '../../test/kit/node-process.ts'
 import type { NodeSettings } from '../../test/kit/settings.ts'
 
@@ -38,6 +38,7 @@ export function startPlainBroker(directory: string, settings: NodeSettings): Pro
 interface Launch extends Pick<Server, 'name' | 'ports' | 'settings'> {
   readonly directory: string
   readonly commands: readonly string[][]
+  readonly environment?: BrokerOptions['environment']
 }
 
 export class ServerProcesses implements Server {
@@ -48,14 +49,15 @@ export class ServerProcesses implements Server {
   startMs = Number.NaN
   readonly #nodes: NodeProcess[]
 
-  constructor({ name, directory, ports, settings, commands }: Launch) {
+  constructor({ name, directory, ports, settings, commands, environment }: Launch) {
     mkdirSync(directory, { recursive: true })
     this.name = name
     this.ports = ports
     this.settings = settings
     this.startedAt = performance.now()
     this.#nodes = commands.map(
-      (command, index) => new NodeProcess(command, { stderrPath: join(directory, `stderr.${index}`), cwd: directory }),
+      (command, index) =>
+        new NodeProcess(command, { stderrPath: join(directory, `stderr.${index}`), cwd: directory, environment }),
     )
   }
 

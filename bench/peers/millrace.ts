@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { STANDARD_AUTHORIZER } from '../../src/base/config/security/classes.ts'
 import { ALL_OPERATIONS, Operation, PatternType, Permission, ResourceType } from '../../src/base/model/acl.ts'
-import { formatMillrace, millraceCommand } from '../../test/kit/broker-process.ts'
+import { type BrokerOptions, formatMillrace, millraceCommand } from '../../test/kit/broker-process.ts'
 import { Client } from '../../test/kit/client.ts'
 import { Cluster } from '../../test/kit/cluster.ts'
 import { aclOf, createAcls } from '../../test/kit/security.ts'
@@ -51,8 +51,12 @@ export function install(release = ROOT): string {
   return `millrace ${JSON.parse(readFileSync(join(release, 'package.json'), 'utf8')).version} on Node ${process.version}`
 }
 
-/** `release` is the folder of the built millrace that runs. */
-export async function start({ directory, settings: chosen, nodes = 1, overrides }: StartOptions, release = ROOT) {
+/** `release` is the folder of the built millrace that runs, and `host` may make it see another machine. */
+export async function start(
+  { directory, settings: chosen, nodes = 1, overrides }: StartOptions,
+  release = ROOT,
+  host: Pick<BrokerOptions, 'nodeArguments' | 'environment'> = {},
+) {
   const all = {
     ...settings[chosen as keyof typeof settings],
     ...(nodes > 1 && !UNTUNED.includes(chosen) && TUNED_SESSIONS),
@@ -71,7 +75,8 @@ export async function start({ directory, settings: chosen, nodes = 1, overrides 
     directory,
     ports: ids.map(plan.portOf),
     settings: { version: install(release), nodes, ...all },
-    commands: members.map((member) => millraceCommand(['start'], member, { release })),
+    commands: members.map((member) => millraceCommand(['start'], member, { release, ...host })),
+    environment: host.environment,
   }).ready(isReady, READY_TIMEOUT_MS)
   if (chosen === 'acls') await addAcls(plan.portOf(1))
   return server

@@ -27,6 +27,7 @@ export interface Load {
   readonly nodes: number
   /** The number of shards that is compared with one. */
   readonly shards: number
+  readonly hasCoordinators?: true
   prepare(server: Server, shards: number, directory: string): Promise<Run>
 }
 
@@ -146,7 +147,19 @@ export const LOADS: Readonly<Record<string, Load>> = {
     ...own(shards),
     batch: writeEvents(directory, 'gzip'),
   })),
-  queue: { title: 'workers fetch and accept 100 jobs at a time', nodes: 1, shards: 8, prepare: workers },
-  transactions: { title: 'producers commit one record at a time', nodes: 1, shards: 8, prepare: transactions },
+  queue: {
+    title: 'workers fetch and accept 100 jobs at a time',
+    nodes: 1,
+    shards: 8,
+    hasCoordinators: true,
+    prepare: workers,
+  },
+  transactions: {
+    title: 'producers commit one record at a time',
+    nodes: 1,
+    shards: 8,
+    hasCoordinators: true,
+    prepare: transactions,
+  },
   cluster: producers('`own` on three nodes, with three replicas', own, 3),
 }

@@ -15,6 +15,12 @@ test('bench/cores.ts', async () => {
 
 test('bench/spread.ts', async () => {
   expect((await runSmall('spread.ts', '--shards', '2')).match(/^\| `\w+` \|.* \| 2( \| [\d.]+){2} \|$/gm)).toHaveLength(
-    6,
+    7,
   )
+}, 300_000)
+
+test('bench/shard-changes.ts', async () => {
+  const output = await runSmall('shard-changes.ts')
+  expect(output.match(/^\| (little|much)( \| [\d.,]+){3} \|$/gm)).toHaveLength(2)
+  expect(output).toMatch(/^\| 2 shards( \| [\d.]+){2} \|$/m)
 }, 300_000)

@@ -53,7 +53,8 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
   const arenaGiven = isUnset('millrace.arena.bytes') ? null : values['millrace.arena.bytes']
   const arenaWanted = arenaGiven ?? Math.max(values['millrace.arena.bytes'], arenaBytesFor(requestBytes, journalBytes))
   const shards = values['millrace.shards'] ?? defaultShards(machine, arenaWanted, report)
-  const threads = Math.max(shards, (values['log.dirs'] ?? values['log.dir']).length)
+  const directories = (values['log.dirs'] ?? values['log.dir']).length
+  const threads = Math.max(shards, directories)
 
   const { memoryBytes = Number.POSITIVE_INFINITY } = machine
   const memoryEach = (memoryBytes - PROCESS_BYTES) / threads
@@ -75,14 +76,16 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
   }
   report.note(`${summary}: the process may use ${allowed(machine)}`)
 
-  const partOf = (key: keyof typeof PARTS) =>
-    isUnset(key) ? Math.min(values[key], Math.max(MIB, Math.floor(memoryEach * PARTS[key]))) : values[key]
+  const partOf = (key: keyof typeof PARTS, bytes = memoryEach) =>
+    isUnset(key) ? Math.min(values[key], Math.max(MIB, Math.floor(bytes * PARTS[key]))) : values[key]
+  // Only the shards that never end have coordinators, so their limit does not shrink with the number of cores.
+  const lasting = values['millrace.shards.gather.ms'] < 0 ? threads : directories
   return {
     'millrace.shards': shards,
     'millrace.arena.bytes': arenaBytes,
     'socket.request.max.bytes': requestBytesMax,
     'millrace.shard.request.bytes.max': partOf('millrace.shard.request.bytes.max'),
-    'millrace.shard.group.bytes.max': partOf('millrace.shard.group.bytes.max'),
+    'millrace.shard.group.bytes.max': partOf('millrace.shard.group.bytes.max', (memoryEach * threads) / lasting),
     'millrace.shard.index.bytes.max': partOf('millrace.shard.index.bytes.max'),
   }
 }

@@ -202,14 +202,14 @@ export const MILLRACE_DEFINITIONS = {
     default: '268435456',
     min: 1_048_576,
     documentation:
-      'The maximum memory per shard for groups, members and committed offsets. New ones are rejected at seven eighths of it, once their user has taken another 1/128.',
+      'The maximum memory of a shard with coordinators for groups, members and committed offsets. New ones are rejected at seven eighths of it, once their user has taken another 1/128.',
   },
   'millrace.shard.transaction.bytes.max': {
     type: 'LONG',
     default: '536870912',
     min: 1_048_576,
     documentation:
-      'The maximum memory per shard for transactional ids. Each counts as 208 bytes and its name. New ids are rejected at seven eighths of it, once their user has taken another 1/128.',
+      'The maximum memory of a shard with coordinators for transactional ids. Each counts as 208 bytes and its name. New ids are rejected at seven eighths of it, once their user has taken another 1/128.',
   },
   'millrace.share.partition.open.records.max': {
     type: 'INT',
@@ -224,7 +224,7 @@ export const MILLRACE_DEFINITIONS = {
     default: '268435456',
     min: 1_048_576,
     documentation:
-      'The maximum memory per shard for the states that share coordinators store. New share partitions are rejected at seven eighths of it.',
+      'The maximum memory of a shard with coordinators for the states of share groups. New share partitions are rejected at seven eighths of it.',
   },
   'millrace.shard.index.bytes.max': {
     type: 'LONG',
