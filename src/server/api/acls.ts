@@ -27,7 +27,7 @@ export const describeAcls = defineControlApi(
     if (!isValidFilter(filter))
       return describeError({ code: ErrorCode.InvalidRequest, message: 'The filter has an unknown element.' })
     const resources = new Map<string, DescribeAclsResource>()
-    for (const acl of image.security.acls.all()) {
+    for (const acl of image.security.acls.candidatesFor(filter)) {
       if (!matchesFilter(acl, filter)) continue
       const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl
       const pattern = `${resourceType} ${patternType} ${resourceName}`

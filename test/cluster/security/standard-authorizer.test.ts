@@ -258,3 +258,63 @@ test.each([
   image.remove(uuid(2))
   expect([may(Read), image.warnings.size]).toEqual([true, 0])
 })
+
+describe('with many ACLs', () => {
+  const names = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => `${prefix}${i}`)
+
+  /** Counts how often the host of an ACL is read from now on, which every look at an ACL does. */
+  function countLooks(image: AclsImage) {
+    const looks = { count: 0 }
+    for (const acl of image.all()) {
+      const { host } = acl
+      const get = () => {
+        looks.count++
+        return host
+      }
+      Object.defineProperty(acl, 'host', { get })
+    }
+    return looks
+  }
+
+  function looksForTopics(acls: ReturnType<typeof aclOf>[], topicCount: number): number {
+    const { image, authorizer, may } = authorizerOf(acls)
+    const looks = countLooks(image)
+    expect(names('topic', topicCount).every((name) => may(Read, name))).toBe(true)
+    expect(authorizer.allowsSome(alice, Read, Topic)).toBe(true)
+    return looks.count
+  }
+
+  test("a verdict does not even find other users' ACLs", () => {
+    const { image } = authorizerOf(['alice', ...names('user', 100)].map((user) => aclOf(user, Read, Topic, '*')))
+    const found = [...image.applyingTo(Topic, 'orders', alice.principal)].flatMap((acls) => [...acls])
+    expect(found.map(({ principal }) => principal)).toEqual([alice.principal])
+  })
+
+  test('a list of hosts is read once for a caller, and not for each topic', () => {
+    const acls = names('10.0.0.', 100).map((host) => aclOf('*', Read, Topic, '*', { host }))
+    expect(looksForTopics(acls, 200)).toBe(looksForTopics(acls, 1))
+    expect(authorizerOf(acls).may(Read, 'orders', { ...alice, clientHost: '/10.0.1.7' })).toBe(false)
+  })
+
+  test('a verdict that is in use outlasts a list of more topics than the cache holds', () => {
+    const { authorizer, may } = authorizerOf([aclOf('*', Read, Topic, '*')])
+    const used = authorizer.verdictsOf(alice, Topic, 'orders')
+    const unused = authorizer.verdictsOf(alice, Topic, 'returns')
+    for (const [i, name] of names('topic', 70_000).entries()) {
+      may(Describe, name, bob)
+      if (i % 10_000 === 0) may(Read)
+    }
+    expect(authorizer.verdictsOf(alice, Topic, 'orders')).toBe(used)
+    expect(authorizer.verdictsOf(alice, Topic, 'returns')).not.toBe(unused)
+  })
+
+  test('an ACL is found by its names among few others, from its addition to its removal', () => {
+    const { image } = authorizerOf(names('10.0.0.', 100).map((host) => aclOf('alice', Read, Topic, 'orders', { host })))
+    const ids = () => Array.from(image.withNames('orders', alice.principal, '10.0.0.7'), ({ id }) => id)
+    expect(ids()).toEqual([uuid(8)])
+    image.add({ ...image.byId(uuid(8))!, id: uuid(101), operation: Write })
+    expect(ids()).toEqual([uuid(8), uuid(101)])
+    image.remove(uuid(8))
+    expect(ids()).toEqual([uuid(101)])
+  })
+})

@@ -3,27 +3,25 @@
 import {
   ACLS_PER_REQUEST_MAX,
   type Acl,
-  type AclFilter,
   CLUSTER_NAME,
   formatAcl,
   HOST_RANGES_NEED,
   HOST_RANGES_VERSION,
   isValidFilter,
   matchesFilter,
-  PatternType,
   ResourceType,
 } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
-import type { AccessControlEntryRecord, MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
+import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { hasKnownHost, isDeny, unknownPartsOf } from '../../metadata/acl-meaning.ts'
-import type { AclsImage } from '../../metadata/acls.ts'
+import { hasAllNames } from '../../metadata/acls.ts'
 import type { ApiError, CommandOf, ResultOf } from '../commands.ts'
 import { VERSION_FEATURE } from '../feature-levels.ts'
 import { Room } from '../limits/room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
-/** Each filter with a wildcard is compared with every ACL, and the thread has other work too. */
+/** Each filter with a wildcard may be compared with every ACL, and the thread has other work too. */
 const COMPARISONS_MAX = 50_000_000
 
 /** An ACL that exists already succeeds without a record. */
@@ -37,17 +35,15 @@ export function createAcls(
   }
   const { image } = state
   const records: MetadataRecord[] = []
-  /** The ACLs of each resource pattern that the command has named so far. */
-  const known = new Map<string, Set<string>>()
+  const named = new Set<string>()
   const result = acls.map((acl) => {
     const error = validateAcl(acl) ?? validateHost(acl, image.features.get(VERSION_FEATURE) ?? 0)
     if (error !== null) return error
-    const { resourceType, patternType, resourceName } = acl
-    const pattern = `${resourceType} ${patternType} ${resourceName}`
-    const existing = image.security.acls.withPattern(resourceType, patternType, resourceName)
-    const entries = known.get(pattern) ?? new Set(Array.from(existing, entryOf))
-    if (!entries.has(entryOf(acl))) records.push({ type: 'AccessControlEntryRecord', ...acl })
-    known.set(pattern, entries.add(entryOf(acl)))
+    const meaning = meaningOf(acl)
+    const similar = [...image.security.acls.withNames(acl.resourceName, acl.principal, acl.host)]
+    const exists = named.has(meaning) || similar.some((each) => meaningOf(each) === meaning)
+    if (!exists) records.push({ type: 'AccessControlEntryRecord', ...acl })
+    named.add(meaning)
     return null
   })
   // An allow must not be stored without the deny that comes after it.
@@ -64,17 +60,14 @@ export function deleteAcls(
     records: [],
     result: filters.map(() => ({ error: invalid(message), acls: [] })),
   })
-  const keys = filters.map(keyOfFilter)
-  if (keys.filter((key) => key === null).length * acls.count > COMPARISONS_MAX)
+  if (filters.filter((filter) => !hasAllNames(filter)).length * acls.count > COMPARISONS_MAX)
     return rejected('Too many filters in a single delete operation.')
-  const byKey = candidatesByKey(acls, filters)
   const ids = new Set<Uuid>()
   const result = []
   let matchCount = 0
-  for (const [i, filter] of filters.entries()) {
+  for (const filter of filters) {
     const error = isValidFilter(filter) ? null : invalid('Unknown patternFilter or entryFilter.')
-    const candidates = keys[i] === null ? [...acls.all()] : (byKey.get(keys[i]!) ?? [])
-    const matching = error === null ? candidates.filter((acl) => matchesFilter(acl, filter)) : []
+    const matching = error === null ? [...acls.candidatesFor(filter)].filter((acl) => matchesFilter(acl, filter)) : []
     matchCount += matching.length
     if (matchCount > ACLS_PER_REQUEST_MAX) {
       return rejected(`Cannot remove more than ${ACLS_PER_REQUEST_MAX} acls in a single delete operation.`)
@@ -85,25 +78,16 @@ export function deleteAcls(
   return { records: Array.from(ids, (id) => ({ type: 'RemoveAccessControlEntryRecord', id })), result }
 }
 
-/** Returns null unless the filter names the resource, the principal and the host. Few ACLs share those three. */
-function keyOfFilter({ patternTypeFilter, resourceNameFilter, principalFilter, hostFilter }: AclFilter): string | null {
-  const parts = [resourceNameFilter, principalFilter, hostFilter]
-  return patternTypeFilter === PatternType.Match || parts.includes(null) ? null : JSON.stringify(parts)
-}
-
-function candidatesByKey(acls: AclsImage, filters: readonly AclFilter[]): Map<string, AccessControlEntryRecord[]> {
-  const names = new Set(filters.map(({ resourceNameFilter }) => resourceNameFilter))
-  const byKey = new Map<string, AccessControlEntryRecord[]>()
-  for (const acl of acls.all()) {
-    if (!names.has(acl.resourceName)) continue
-    const key = JSON.stringify([acl.resourceName, acl.principal, acl.host])
-    byKey.set(key, [...(byKey.get(key) ?? []), acl])
-  }
-  return byKey
-}
-
-function entryOf({ principal, host, operation, permissionType }: Acl): string {
-  return JSON.stringify([principal, host, operation, permissionType])
+function meaningOf({
+  resourceType,
+  patternType,
+  resourceName,
+  principal,
+  host,
+  operation,
+  permissionType,
+}: Acl): string {
+  return JSON.stringify([resourceType, patternType, resourceName, principal, host, operation, permissionType])
 }
 
 function validateAcl(acl: Acl): ApiError | null {
