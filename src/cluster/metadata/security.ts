@@ -1,6 +1,8 @@
 // The metadata that decides who may do what, and how much: ACLs, SCRAM credentials, delegation tokens and client
 // quotas. Pure; a part of the image on every thread.
-import { entityKey, type QuotaEntity } from '../../base/model/quota.ts'
+import { javaAddress } from '../../base/lib/ip-address.ts'
+import { addTo, removeFrom } from '../../base/lib/sets-by-key.ts'
+import { EntityType, entityKey, type QuotaEntity } from '../../base/model/quota.ts'
 import type {
   ClientQuotaRecord,
   DelegationTokenRecord,
@@ -40,6 +42,8 @@ export class SecurityImage {
   readonly tokens = new Map<string, DelegationTokenRecord>()
   /** By `entityKey`. */
   readonly quotas = new Map<string, EntityQuotas>()
+  /** The quotas of addresses, by `javaAddress`, since one may have several spellings. The default's name is empty. */
+  readonly addressQuotas = new Map<string, Set<EntityQuotas>>()
   /** It rises with every change of a quota. */
   quotasVersion = 0
   /** It rises with every token and every user that is removed. */
@@ -118,6 +122,11 @@ export class SecurityImage {
     else quotas.values.set(key, value)
     if (quotas.values.size > 0) this.quotas.set(name, quotas)
     else this.quotas.delete(name)
+    if (entity[0]?.entityType === EntityType.Ip) {
+      const address = javaAddress(entity[0].entityName ?? '')
+      if (quotas.values.size > 0) addTo(this.addressQuotas, address, quotas)
+      else removeFrom(this.addressQuotas, address, quotas)
+    }
     this.quotasVersion++
   }
 }

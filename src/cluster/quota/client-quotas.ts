@@ -49,8 +49,6 @@ export class ClientQuotas implements Quotas {
   readonly #isNode: (caller: Caller) => boolean
   readonly #shapes: Readonly<Record<QuotaKey, BudgetShape>>
   #byCaller = new WeakMap<Caller, ReadonlyMap<QuotaKey, Budget>>()
-  /** The connection rates by address. The default has the empty name. */
-  #addressRates = new Map<string, number>()
   #version = -1
   #aclsVersion = -1
 
@@ -106,11 +104,18 @@ export class ClientQuotas implements Quotas {
   /** Counts connections of an address (KIP-612), and returns the pause that its quota demands now. */
   chargeAddress(address: string, count: number): number {
     if (!this.isActive) return 0
-    this.#follow()
     const name = javaAddress(address)
-    const rate = this.#addressRates.get(name) ?? this.#addressRates.get('')
+    const rate = this.#connectionRateOf(name) ?? this.#connectionRateOf('')
     if (rate === undefined) return 0
     return this.#budgets.add(new Budget(name, rate, this.#shapes[QuotaKey.Connection]), count, this.#clock.wallMs())
+  }
+
+  /** Among several spellings of the address, the one that was added last counts. */
+  #connectionRateOf(address: string): number | undefined {
+    let rate: number | undefined
+    for (const { values } of this.#metadata().addressQuotas.get(address) ?? [])
+      rate = values.get(QuotaKey.Connection) ?? rate
+    return rate
   }
 
   #budgetOf(caller: Caller, key: QuotaKey): Budget | undefined {
@@ -120,16 +125,11 @@ export class ClientQuotas implements Quotas {
   }
 
   #follow(): void {
-    const { quotas, quotasVersion, acls } = this.#metadata()
+    const { quotasVersion, acls } = this.#metadata()
     if (quotasVersion === this.#version && acls.version === this.#aclsVersion) return
     this.#aclsVersion = acls.version
     this.#version = quotasVersion
     this.#byCaller = new WeakMap()
-    this.#addressRates = new Map()
-    for (const { entity, values } of quotas.values()) {
-      const rate = values.get(QuotaKey.Connection)
-      if (rate !== undefined) this.#addressRates.set(javaAddress(entity[0]?.entityName ?? ''), rate)
-    }
   }
 
   /**

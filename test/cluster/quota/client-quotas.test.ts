@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { loadSettings } from '../../../src/base/config/settings.ts'
 import { QuotaKey } from '../../../src/base/model/quota.ts'
 import { SecurityImage } from '../../../src/cluster/metadata/security.ts'
@@ -31,7 +31,7 @@ function node() {
     const entity = Object.entries(names).map(([entityType, entityName]) => ({ entityType, entityName }))
     image.apply({ type: 'ClientQuotaRecord', entity, key, value: value ?? 0, remove: value === null })
   }
-  return { quotas: thread(), thread, set, time }
+  return { quotas: thread(), image, thread, set, time }
 }
 
 test("the first entity in Kafka's order applies, for each key by itself", () => {
@@ -118,6 +118,27 @@ test('an address has its own rate or the default, in whichever form it is writte
     quotas.chargeAddress('10.0.0.7', 22),
     quotas.chargeAddress('10.0.0.8', 20),
   ]).toEqual([2000, 1000, 0])
+})
+
+test('an address keeps its quota when that of another spelling is removed', () => {
+  const { quotas, set } = node()
+  set({ ip: '::1' }, Connection, 1)
+  set({ ip: '0:0:0:0:0:0:0:1' }, Connection, 100)
+  set({ ip: '0:0:0:0:0:0:0:1' }, Connection, null)
+  expect(quotas.chargeAddress('::1', 12)).toBe(2000)
+  set({ user: 'alice' }, Produce, 1000)
+  set({ ip: '::1' }, Connection, null)
+  expect(quotas.chargeAddress('::1', 12)).toBe(0)
+})
+
+test('a change of one quota has no other quota read', () => {
+  const { quotas, image, set } = node()
+  set({ user: 'bob' }, Produce, 1000)
+  const [ofBob] = image.quotas.values()
+  const reads = vi.spyOn(ofBob!.values, 'get')
+  set({ user: 'alice' }, Produce, 1000)
+  expect([quotas.charge(alice, Produce, 15_000), quotas.chargeAddress('::1', 1)]).toEqual([5000, 0])
+  expect(reads).not.toHaveBeenCalled()
 })
 
 test('30,000 invented client ids do not erase a debt, and neither does a clock that goes back keep it for ever', () => {
