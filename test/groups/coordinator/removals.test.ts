@@ -1,7 +1,8 @@
 // The deletion and expiry of groups and offsets, DescribeGroups and ListGroups.
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { Bench, bytes, subscription } from './harness.ts'
+import { Groups } from '../../../src/groups/coordinator/groups/groups.ts'
+import { Bench, bytes, ORDERS, subscription } from './harness.ts'
 
 const deleteGroup = (bench: Bench, groupId = 'g'): number =>
   bench.request(42, 2, { groupsNames: [groupId] }).results[0].errorCode
@@ -195,4 +196,33 @@ test('an offset of millrace’s own client stays until retention has passed it, 
   bench.pass(1_000_000)
   // The leader is silent at first.
   expect([-1, 0, 7, 8].map(checkWith)).toEqual([7, 7, 7, -1])
+})
+
+test('a deleted topic costs only the groups that have offsets in it, also after a load', () => {
+  const bench = new Bench()
+  bench.topicIds.set('other', 'otherAAAAAAAAAAAAAAAAA')
+  for (let i = 0; i < 20; i++) bench.commit({ 0: 1 }, { groupId: `idle${i}` }, 9, { name: 'other' })
+  bench.commit({ 0: 1 }, { groupId: 'loaded' })
+  bench.restart()
+  bench.commit({ 0: 1 })
+  const walks = vi.spyOn(Groups.prototype, 'all')
+  onTestFinished(() => walks.mockRestore())
+  const recordCount = bench.log.length
+
+  bench.topicsDeleted(ORDERS)
+  expect(walks).not.toHaveBeenCalled()
+  expect(bench.log.length).toBe(recordCount + 2)
+  expect(bench.everyCommitted()).toEqual(Array.from({ length: 20 }, (_, i) => `idle${i} other 0: 1`))
+})
+
+test('the offsets of two topics that had one name go each with its own topic', () => {
+  const bench = new Bench()
+  const successor = 'secondAAAAAAAAAAAAAAAA'
+  bench.commit({ 0: 1, 1: 1 })
+  bench.topicIds.set('orders', successor)
+  bench.commit({ 1: 2 })
+  bench.topicsDeleted(ORDERS)
+  expect([bench.committed(0), bench.committed(1)]).toEqual([-1, 2])
+  bench.topicsDeleted(successor)
+  expect(bench.describe().errorCode).toBe(ErrorCode.GroupIdNotFound)
 })

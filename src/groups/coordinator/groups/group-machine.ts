@@ -49,7 +49,6 @@ import { GroupWrites } from './group-writes.ts'
 import { Groups } from './groups.ts'
 import { Historian } from './history.ts'
 import { Loading, type Memberships, readBack } from './loading.ts'
-import { ModernGroup } from './modern/group.ts'
 import { OffsetCommits } from './offset-commits.ts'
 import { OffsetFetches } from './offset-fetches.ts'
 import { type GroupPolicy, type GroupPolicyHost, inSequence, type NewGroupPolicy } from './policy.ts'
@@ -241,8 +240,8 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
 
   /** The leader of a classic group finds new topics and partitions by itself. */
   #onTopicsChanged(event: MetadataEvent): void {
-    const groups = [...this.#groups.all()].filter((group) => group instanceof ModernGroup)
-    for (const group of groups) group.isHashStale = true
+    this.#groups.topics.version++
+    const groups = [...this.#groups.watchingTopics]
     this.#regexes.onTopicsChanged(groups.filter((group) => group instanceof ConsumerGroup))
     const deleted = new Set(event.deletedTopicIds)
     for (const group of groups)

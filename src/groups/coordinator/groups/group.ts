@@ -4,10 +4,17 @@ import type { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { type CoordinatorMemory, textBytes } from '../memory.ts'
 import { RebalanceHistory } from './history.ts'
-import { type CommittedOffset, GroupOffsets } from './offsets.ts'
+import { type CommittedOffset, GroupOffsets, type OffsetsIndex } from './offsets.ts'
 
 /** The memory overhead of a group, without its id and the parts that are accounted for separately. */
 export const GROUP_BYTES = 2048
+
+/** All groups of a machine share this, so that a change of a topic need not visit each of them. */
+export interface SharedTopics {
+  /** It rises whenever topics are created, grow or are deleted. */
+  version: number
+  readonly offsets: OffsetsIndex
+}
 
 /** The part of a group that belongs to its id. */
 export class GroupHome {
@@ -15,11 +22,13 @@ export class GroupHome {
   readonly memory: CoordinatorMemory
   readonly offsets: GroupOffsets
   readonly history: RebalanceHistory
+  readonly topics: SharedTopics
 
-  constructor(id: string, memory: CoordinatorMemory) {
+  constructor(id: string, memory: CoordinatorMemory, topics: SharedTopics) {
     this.id = id
     this.memory = memory
-    this.offsets = new GroupOffsets(memory)
+    this.topics = topics
+    this.offsets = new GroupOffsets(id, memory, topics.offsets)
     this.history = new RebalanceHistory(memory)
     memory.add(GROUP_BYTES + textBytes(id))
   }

@@ -5,11 +5,14 @@ import { type CoordinatorMemory, textBytes } from '../memory.ts'
 import type { Change } from './change.ts'
 import { ClassicGroup } from './classic/group.ts'
 import { ConsumerGroup } from './consumer/group.ts'
-import { GROUP_BYTES, type Group, GroupHome } from './group.ts'
+import { GROUP_BYTES, type Group, GroupHome, type SharedTopics } from './group.ts'
 import { ShareGroup } from './share/group.ts'
 import { StreamsGroup } from './streams/group.ts'
 
 export class Groups {
+  readonly topics: SharedTopics = { version: 0, offsets: new Map() }
+  /** These act on a change of topics at once: share groups, and consumer groups that have had a pattern. */
+  readonly watchingTopics = new Set<Group>()
   readonly #byId = new Map<string, Group>()
   readonly #memory: CoordinatorMemory
   readonly #make: (home: GroupHome) => ClassicGroup
@@ -55,7 +58,7 @@ export class Groups {
   ensure(id: string): Group {
     let group = this.#byId.get(id)
     if (!group) {
-      group = this.#make(new GroupHome(id, this.#memory.part()))
+      group = this.#make(new GroupHome(id, this.#memory.part(), this.topics))
       this.#byId.set(id, group)
     }
     return group
@@ -64,11 +67,12 @@ export class Groups {
   /** Gives an id another kind. The new group has the home of the old one. */
   replace(old: Group, group: Group, change: Change): void {
     this.#byId.set(group.id, group)
+    if (group instanceof ShareGroup) this.watchingTopics.add(group)
     change.onUndo(() => {
       this.#byId.set(old.id, old)
-      group.memory.end()
+      this.#end(group)
     })
-    change.onAccept(() => old.memory.end())
+    change.onAccept(() => this.#end(old))
   }
 
   /** The id may have another kind by now. */
@@ -80,11 +84,16 @@ export class Groups {
   delete(group: Group): void {
     if (this.#byId.get(group.id) !== group) return
     this.#byId.delete(group.id)
-    group.memory.end()
+    this.#end(group)
     group.home.memory.end()
   }
 
   all(): IterableIterator<Group> {
     return this.#byId.values()
+  }
+
+  #end(group: Group): void {
+    this.watchingTopics.delete(group)
+    group.memory.end()
   }
 }

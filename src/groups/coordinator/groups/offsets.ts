@@ -3,8 +3,9 @@
 //
 // Invariants: `memory` accounts for every entry. `durable` changes only when an append settles, in log order. `latest`
 //             is what the log will hold once all appends have settled, and deletions are decided by it. Pending offsets
-//             are kept in log order.
+//             are kept in log order. The index has each topic id that an offset has, and may have earlier ones.
 
+import { addTo, removeFrom } from '../../../base/lib/sets-by-key.ts'
 import { type Uuid, ZERO_UUID } from '../../../base/model/uuid.ts'
 import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
 import { CommitPace, PACE_BYTES } from './commit-pace.ts'
@@ -61,13 +62,32 @@ export interface OffsetWrite {
   readonly value: CommittedOffset | null
 }
 
+/** The offsets of one group under one topic name. */
+export interface TopicOffsets {
+  readonly groupId: string
+  readonly partitions: ReadonlyMap<number, OffsetState>
+}
+
+/** The offsets of all groups of a machine, by topic id. So a deleted topic costs only the groups that have read it. */
+export type OffsetsIndex = Map<Uuid, Set<TopicOffsets>>
+
+interface TopicEntries extends TopicOffsets {
+  readonly partitions: Map<number, Entry>
+  /** The index has it under these. There are several after a topic was created again under its name. */
+  topicIds: readonly Uuid[]
+}
+
 export class GroupOffsets {
-  readonly #topics = new Map<string, Map<number, Entry>>()
+  readonly #topics = new Map<string, TopicEntries>()
   /** The entries that each open transaction has written, by producer id. Null until the first transaction. */
   #transactions: Map<number, Set<Entry>> | null = null
+  readonly #groupId: string
   readonly #memory: CoordinatorMemory
+  readonly #index: OffsetsIndex
 
-  constructor(memory: CoordinatorMemory) {
+  constructor(groupId: string, memory: CoordinatorMemory, index: OffsetsIndex) {
+    this.#groupId = groupId
+    this.#index = index
     this.#memory = memory
   }
 
@@ -76,34 +96,34 @@ export class GroupOffsets {
   }
 
   durable(topic: string, partition: number): CommittedOffset | null {
-    return this.#topics.get(topic)?.get(partition)?.durable ?? null
+    return this.#topics.get(topic)?.partitions.get(partition)?.durable ?? null
   }
 
   /** Returns how fast the durable offset has advanced lately. */
   recordsPerSecond(topic: string, partition: number, wallMs: number): number {
-    const entry = this.#topics.get(topic)?.get(partition)
+    const entry = this.#topics.get(topic)?.partitions.get(partition)
     return entry?.pace?.recordsPerSecond(entry.durable!, wallMs) ?? 0
   }
 
   /** Returns whether an open transaction has committed an offset for the partition. */
   isPending(topic: string, partition: number): boolean {
-    return (this.#topics.get(topic)?.get(partition)?.pending ?? null) !== null
+    return (this.#topics.get(topic)?.partitions.get(partition)?.pending ?? null) !== null
   }
 
   /** Returns whether the partition will have an offset, committed or pending, once all appends have settled. */
   has(topic: string, partition: number): boolean {
-    const entry = this.#topics.get(topic)?.get(partition)
+    const entry = this.#topics.get(topic)?.partitions.get(partition)
     return entry !== undefined && (entry.latest !== null || entry.pending !== null || entry.unsettledPending > 0)
   }
 
   /** Returns whether no write of the partition's offset is in flight. */
   isSettled(topic: string, partition: number): boolean {
-    return (this.#topics.get(topic)?.get(partition)?.unsettled ?? 0) === 0
+    return (this.#topics.get(topic)?.partitions.get(partition)?.unsettled ?? 0) === 0
   }
 
   /** Returns the memory that the write adds once it is durable. */
   addedBytesOf({ topic, partition, value }: OffsetWrite): number {
-    const partitions = this.#topics.get(topic)
+    const partitions = this.#topics.get(topic)?.partitions
     const entry = partitions?.get(partition)
     if (entry) return valueBytes(value) - valueBytes(entry.latest)
     return (partitions ? 0 : topicBytes(topic)) + ENTRY_BYTES + valueBytes(value)
@@ -111,7 +131,7 @@ export class GroupOffsets {
 
   /** Returns the memory that a transactional write adds until its transaction ends. */
   pendingAddedBytesOf({ topic, partition, value }: OffsetWrite): number {
-    const partitions = this.#topics.get(topic)
+    const partitions = this.#topics.get(topic)?.partitions
     const entryBytes = partitions?.has(partition) ? 0 : ENTRY_BYTES
     return (partitions ? 0 : topicBytes(topic)) + entryBytes + PENDING_BYTES + valueBytes(value)
   }
@@ -119,6 +139,7 @@ export class GroupOffsets {
   /** Records that a write is in flight. `settle` follows. */
   begin({ topic, partition, value }: OffsetWrite): void {
     const entry = this.#entry(topic, partition)
+    this.#addToIndex(topic, value)
     this.#set(entry, entry.durable, value)
     entry.unsettled++
   }
@@ -164,6 +185,7 @@ export class GroupOffsets {
   load({ topic, partition, value }: OffsetWrite): void {
     const entry = this.#entry(topic, partition)
     this.#supersede(entry, value)
+    this.#addToIndex(topic, value)
     this.#set(entry, value, value)
     this.#dropIfEmpty(entry)
   }
@@ -178,9 +200,10 @@ export class GroupOffsets {
    * name now.
    */
   assignTopicIds(idOf: (topic: string) => Uuid | undefined): void {
-    for (const [topic, partitions] of this.#topics) {
+    for (const [topic, { partitions }] of this.#topics) {
       const topicId = idOf(topic)
       if (topicId === undefined) continue
+      this.#addToIndex(topic, { topicId })
       for (const entry of partitions.values()) {
         if (entry.durable?.topicId === ZERO_UUID) entry.durable = entry.latest = { ...entry.durable, topicId }
         for (const [producerId, value] of entry.pending ?? []) {
@@ -195,18 +218,19 @@ export class GroupOffsets {
   }
 
   forEach(visit: (state: OffsetState) => void): void {
-    for (const partitions of this.#topics.values()) for (const entry of partitions.values()) visit(entry)
+    for (const { partitions } of this.#topics.values()) for (const entry of partitions.values()) visit(entry)
   }
 
   *durableOf(topic: string): Generator<[partition: number, value: CommittedOffset]> {
-    for (const [partition, { durable }] of this.#topics.get(topic) ?? []) if (durable) yield [partition, durable]
+    for (const [partition, { durable }] of this.#topics.get(topic)?.partitions ?? [])
+      if (durable) yield [partition, durable]
   }
 
   #entry(topic: string, partition: number): Entry {
-    let partitions = this.#topics.get(topic)
+    let partitions = this.#topics.get(topic)?.partitions
     if (!partitions) {
       partitions = new Map()
-      this.#topics.set(topic, partitions)
+      this.#topics.set(topic, { groupId: this.#groupId, partitions, topicIds: [] })
       this.#memory.add(topicBytes(topic))
     }
     let entry = partitions.get(partition)
@@ -227,6 +251,13 @@ export class GroupOffsets {
     return entry
   }
 
+  #addToIndex(topic: string, value: Pick<CommittedOffset, 'topicId'> | null): void {
+    const entries = this.#topics.get(topic)!
+    if (value === null || entries.topicIds.includes(value.topicId)) return
+    entries.topicIds = entries.topicIds.concat(value.topicId)
+    addTo(this.#index, value.topicId, entries)
+  }
+
   #set(entry: Entry, durable: CommittedOffset | null, latest: CommittedOffset | null): void {
     const before = valuesBytes(entry)
     if (durable === null) entry.pace = null
@@ -245,6 +276,7 @@ export class GroupOffsets {
 
   #addPending(entry: Entry, producerId: number, value: CommittedOffset | null): void {
     this.#removePending(entry, producerId)
+    this.#addToIndex(entry.topic, value)
     entry.pending ??= new Map()
     entry.pending.set(producerId, value)
     this.#transactions ??= new Map()
@@ -287,10 +319,11 @@ export class GroupOffsets {
 
   #dropIfEmpty({ topic, partition, durable, unsettled, pending }: Entry): void {
     if (unsettled > 0 || durable !== null || pending !== null) return
-    const partitions = this.#topics.get(topic)!
-    partitions.delete(partition)
+    const entries = this.#topics.get(topic)!
+    entries.partitions.delete(partition)
     this.#memory.add(-ENTRY_BYTES)
-    if (partitions.size > 0) return
+    if (entries.partitions.size > 0) return
+    for (const topicId of entries.topicIds) removeFrom(this.#index, topicId, entries)
     this.#topics.delete(topic)
     this.#memory.add(-topicBytes(topic))
   }

@@ -25,7 +25,7 @@ import { groupTombstone } from './group-records.ts'
 import type { GroupWrites } from './group-writes.ts'
 import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
-import type { CommittedOffset, OffsetWrite } from './offsets.ts'
+import type { CommittedOffset, OffsetState, OffsetWrite } from './offsets.ts'
 import { ShareGroup } from './share/group.ts'
 import type { ShareGroups } from './share/share-groups.ts'
 import { tombstonesOf } from './tombstones.ts'
@@ -109,17 +109,14 @@ export class Removals {
   }
 
   onMetadata({ deletedTopicIds }: MetadataEvent): void {
-    if (deletedTopicIds.length === 0) return
     const deleted = new Set(deletedTopicIds)
-    for (const group of this.#groups.all()) {
-      const writes: OffsetWrite[] = []
-      group.offsets.forEach(({ topic, partition, latest, pending }) => {
-        // Pending offsets are deleted with the committed offset. Their topic ids decide only if there is none.
-        const values = latest === null ? [...(pending?.values() ?? [])] : [latest]
-        const isDeleted = values.some((value) => value !== null && deleted.has(value.topicId))
-        if (isDeleted) writes.push({ topic, partition, value: null })
-      })
-      this.#deleteOffsets(group, writes)
+    const affected = new Set(deletedTopicIds.flatMap((id) => [...(this.#groups.topics.offsets.get(id) ?? [])]))
+    for (const [groupId, topics] of Map.groupBy(affected, ({ groupId }) => groupId)) {
+      const writes = topics
+        .flatMap(({ partitions }) => [...partitions.values()])
+        .filter((state) => isOfTopics(state, deleted))
+        .map(({ topic, partition }) => ({ topic, partition, value: null }))
+      this.#deleteOffsets(this.#groups.find(groupId)!, writes)
     }
   }
 
@@ -215,4 +212,10 @@ export class Removals {
       settled(error === 0 && !group.offsets.isEmpty ? ErrorCode.NotCoordinator : error)
     })
   }
+}
+
+/** Pending offsets are deleted with the committed offset. Their topic ids decide only if there is none. */
+function isOfTopics({ latest, pending }: OffsetState, topicIds: ReadonlySet<Uuid>): boolean {
+  const values = latest === null ? [...(pending?.values() ?? [])] : [latest]
+  return values.some((value) => value !== null && topicIds.has(value.topicId))
 }

@@ -2,7 +2,9 @@
 //
 // A state changes at once, and its record is retried until the log has it. All states share one backlog: one batch is
 // in flight, and the writes that arrive meanwhile become the next.
+import { addTo, removeFrom } from '../../../base/lib/sets-by-key.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
 import type { CoordinatorRecord } from '../contract.ts'
 import { GroupWrites } from '../groups/group-writes.ts'
 import type { Settled, Turn } from '../turn.ts'
@@ -35,6 +37,7 @@ export class PartitionStates {
    * all partitions of a group with such an id would collide.
    */
   readonly #byGroup = new Map<string, Map<string, PartitionState>>()
+  readonly #byTopic = new Map<Uuid, Set<PartitionState>>()
   /** Whether the log has records that a round of snapshots would make redundant. */
   hasChanged = false
 
@@ -50,6 +53,10 @@ export class PartitionStates {
 
   *all(): Generator<PartitionState> {
     for (const states of this.#byGroup.values()) yield* states.values()
+  }
+
+  ofTopic(topicId: Uuid): PartitionState[] {
+    return [...(this.#byTopic.get(topicId) ?? [])]
   }
 
   readBack({ key, value }: CoordinatorRecord): void {
@@ -261,11 +268,14 @@ export class PartitionStates {
     const { key } = state
     const states = this.#byGroup.get(key.groupId) ?? new Map<string, PartitionState>()
     this.#byGroup.set(key.groupId, states.set(keyInGroup(key), state))
+    addTo(this.#byTopic, key.topicId, state)
     this.#options.memory.add(state.heldBytes)
     return state
   }
 
-  #remove({ key, heldBytes }: PartitionState): void {
+  #remove(state: PartitionState): void {
+    const { key, heldBytes } = state
+    removeFrom(this.#byTopic, key.topicId, state)
     const states = this.#byGroup.get(key.groupId)!
     states.delete(keyInGroup(key))
     if (states.size === 0) this.#byGroup.delete(key.groupId)

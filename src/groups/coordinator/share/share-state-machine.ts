@@ -83,9 +83,8 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
     if (event.type === 'request') this.#handlers.dispatch(event)
     else if (event.type === 'appended') this.#turn.settle(event.ticket, event.error)
     else if (event.type === 'time') this.#turn.fireDue()
-    else if (event.type === 'metadata' && event.deletedTopicIds.length > 0) {
-      const deleted = new Set(event.deletedTopicIds)
-      for (const state of this.#states.all()) if (deleted.has(state.key.topicId)) this.#states.delete(state)
+    else if (event.type === 'metadata') {
+      for (const state of event.deletedTopicIds.flatMap((id) => this.#states.ofTopic(id))) this.#states.delete(state)
     }
   }
 

@@ -61,7 +61,6 @@ export class Regexes {
   /** A subscriber has one job at most. They are in the order of their turns. */
   readonly #jobs = new Map<Subscriber, Job>()
   readonly #timer = new Timer(() => this.#onTimer())
-  #topicsVersion = 0
 
   constructor(turn: Turn, groups: Groups, membership: Membership, options: GroupMachineOptions) {
     this.#turn = turn
@@ -79,13 +78,14 @@ export class Regexes {
     if (!subscribers.has(regex)) {
       for (const known of subscribers.keys()) if (!group.regexes.has(known)) subscribers.delete(known)
       this.#subscribers.set(group, subscribers.set(regex, subscriber))
+      this.#groups.watchingTopics.add(group)
     }
     subscriber.hasSeveralUsers ||= subscriber.caller.principal !== caller.principal
     subscriber.caller = caller
     const isResolved = group.resolved.has(regex)
     const isOld =
       this.#turn.nowMs - subscriber.resolvedMs >= this.#options.settings.consumerGroup(group.id).regexRefreshMs
-    if (isResolved && !isOld && subscriber.topicsVersion === this.#topicsVersion) return false
+    if (isResolved && !isOld && subscriber.topicsVersion === this.#groups.topics.version) return false
     const kind =
       group.home.history.open === null && group.members.get(id)!.current.previousEpoch <= 0 ? 'join' : 'subscription'
     const own = { kind, member: rebalanceMember(id, subscription), reason: 'it has a new regular expression' } as const
@@ -94,7 +94,6 @@ export class Regexes {
   }
 
   onTopicsChanged(groups: readonly ConsumerGroup[]): void {
-    this.#topicsVersion++
     for (const group of groups)
       for (const [regex, subscriber] of this.#subscribers.get(group) ?? [])
         if (!subscriber.hasSeveralUsers) this.#begin(group, regex, subscriber, MATCHES_CHANGED)
@@ -125,7 +124,7 @@ export class Regexes {
     if (this.#groups.find(group.id) === group && group.regexes.has(regex)) {
       if (job.work === undefined) {
         job.work = { names: topics.names()[Symbol.iterator](), pattern: linearPattern(regex, REGEX_CHARACTERS_MAX) }
-        subscriber.topicsVersion = this.#topicsVersion
+        subscriber.topicsVersion = this.#groups.topics.version
       }
       const { names, pattern } = job.work
       // Apache Kafka may have accepted an expression that is too large here. It keeps the topics that it has.

@@ -31,8 +31,8 @@ export type MemberOf<Of extends ModernGroup> = ReturnType<Of['newMember']>
 
 export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSubscription> extends Group {
   epochs = FIRST_EPOCHS
-  /** The subscribed topics may have changed since the hash was computed. */
-  isHashStale = true
+  /** The version of the topics for which the hash was computed, or -1 if the subscriptions have changed since. */
+  #hashedVersion = -1
   readonly #members = new Map<string, ModernMember<Subscription>>()
   readonly #idOfInstance = new Map<string, string>()
   /** The owners' ids, by claim and partition. */
@@ -53,6 +53,15 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
 
   get epoch(): number {
     return this.epochs.epoch
+  }
+
+  /** The subscribed topics may have changed since the hash was computed. */
+  get isHashStale(): boolean {
+    return this.#hashedVersion !== this.home.topics.version
+  }
+
+  set isHashStale(isStale: boolean) {
+    this.#hashedVersion = isStale ? -1 : this.home.topics.version
   }
 
   get members(): ReadonlyMap<string, ModernMember<Subscription>> {
