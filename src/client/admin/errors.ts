@@ -24,6 +24,9 @@ const GROUP_ERRORS: Readonly<Record<number, string>> = {
   [ErrorCode.GroupSubscribedToTopic]: 'its members are subscribed to the topic',
   [ErrorCode.UnknownTopicOrPartition]: 'there is no such partition',
   [ErrorCode.UnknownMemberId]: 'it has members',
+  [ErrorCode.InvalidCommitOffsetSize]:
+    'the offsets do not fit into one batch, and none was changed: name fewer partitions, or raise the limit with ' +
+    '`millrace config set --topic __consumer_offsets max.message.bytes=…`',
 }
 
 /** Works like `errorLines`, with the messages for group errors. */

@@ -145,12 +145,15 @@ interface TopicResult {
 function failuresIn(topics: readonly TopicResult[]): { names: ReadonlySet<string>; lines: string[] } {
   const names = new Set<string>()
   const lines: string[] = []
+  let tooManyCount = 0
   for (const { name: topic, partitions } of topics) {
     for (const { partitionIndex: partition, errorCode } of partitions) {
       if (errorCode === ErrorCode.None) continue
       names.add(nameOf({ topic, partition }))
-      lines.push(...groupErrorLines(nameOf({ topic, partition }), errorCode))
+      if (errorCode === ErrorCode.InvalidCommitOffsetSize) tooManyCount++
+      else lines.push(...groupErrorLines(nameOf({ topic, partition }), errorCode))
     }
   }
+  if (tooManyCount > 0) lines.push(...groupErrorLines(`${tooManyCount} partitions`, ErrorCode.InvalidCommitOffsetSize))
   return { names, lines }
 }

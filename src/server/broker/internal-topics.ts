@@ -4,9 +4,13 @@
 import { DEFAULT_MIN_ISR, DEFAULT_REPLICAS } from '../../base/config/protection/replication-defaults.ts'
 import type { ReplicaCount } from '../../base/config/resolve.ts'
 import type { Settings } from '../../base/config/settings.ts'
+import { MIB } from '../../base/lib/units.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
 import { BROKER_DEFAULT } from '../../base/model/protocol-values.ts'
 import type { InternalTopic, InternalTopics } from '../api/define-api.ts'
+
+/** A commit is one batch, in which a partition takes about 70 bytes besides the names of its group and topic. */
+const OFFSETS_BATCH_BYTES = 8 * MIB
 
 /** `brokerCount` returns the number of registered brokers, with those that are down. */
 export function internalTopics(settings: Settings, brokerCount: () => number): InternalTopics {
@@ -37,7 +41,10 @@ function minIsrOf(settings: Settings, key: ReplicaCount, replicationFactor: numb
   return isLeftOpen ? [] : [{ name: 'min.insync.replicas', value: `${settings[key]}` }]
 }
 
-/** The configs are Apache Kafka's. Compaction keeps the latest record of each group and each committed offset. */
+/**
+ * The configs are Apache Kafka's, and the size of a batch. Compaction keeps the latest record of each group and each
+ * committed offset.
+ */
 function offsetsTopic(settings: Settings, brokerCount: number): InternalTopic {
   return {
     partitionCount: settings['offsets.topic.num.partitions'],
@@ -46,9 +53,20 @@ function offsetsTopic(settings: Settings, brokerCount: number): InternalTopic {
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'compression.type', value: 'producer' },
       { name: 'segment.bytes', value: `${settings['offsets.topic.segment.bytes']}` },
+      ...offsetsBatchConfigs(settings),
       ...millraceConfigs(settings),
     ],
   }
+}
+
+/**
+ * A `message.max.bytes` that is set keeps Kafka's meaning. A follower has the memory for a batch only if it has that
+ * for a request of the size.
+ */
+function offsetsBatchConfigs(settings: Settings): InternalTopic['configs'] {
+  const isLeftOpen = settings.given['message.max.bytes'] === undefined
+  const fits = OFFSETS_BATCH_BYTES <= settings['socket.request.max.bytes']
+  return isLeftOpen && fits ? [{ name: 'max.message.bytes', value: `${OFFSETS_BATCH_BYTES}` }] : []
 }
 
 /**

@@ -201,3 +201,14 @@ test('committed offsets have three replicas in a cluster, as in Kafka, and one o
   const given = 'offsets.topic.replication.factor=2'
   expect([factorOf(given), factorOf(...broker, given)]).toEqual([2, 2])
 })
+
+test('the topic of the offsets takes long batches, unless a setting bounds them', () => {
+  const limitWith = (...overrides: string[]) => {
+    const { settings } = load(...BOTH, 'controller.quorum.voters=1@127.0.0.1:9093', ...overrides)
+    const { configs } = internalTopics(settings, () => 1).get('__consumer_offsets')!
+    return configs.find(({ name }) => name === 'max.message.bytes')?.value
+  }
+  expect(limitWith()).toBe('8388608')
+  expect(limitWith('message.max.bytes=1048588')).toBeUndefined()
+  expect(limitWith('socket.request.max.bytes=2000000')).toBeUndefined()
+})

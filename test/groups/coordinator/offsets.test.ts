@@ -35,10 +35,21 @@ test('a commit or a deletion that no batch could hold is refused before it is en
   expect(bench.commitErrors(bench.commit({ 0: 1 }, { groupId }))).toEqual([0])
   bench.holds = true
   const many = Object.fromEntries(Array.from({ length: 40 }, (_, partition) => [partition, 2]))
-  expect(bench.commitErrors(bench.commit(many, { groupId }))).toEqual(Array(40).fill(ErrorCode.UnknownServerError))
+  expect(bench.commitErrors(bench.commit(many, { groupId }))).toEqual(Array(40).fill(ErrorCode.InvalidCommitOffsetSize))
   const topics = [{ name: 'orders', partitions: Array(40).fill({ partitionIndex: 0 }) }]
-  expect(bench.response(bench.send(47, 0, { groupId, topics })).errorCode).toBe(ErrorCode.UnknownServerError)
+  expect(bench.response(bench.send(47, 0, { groupId, topics })).errorCode).toBe(ErrorCode.InvalidCommitOffsetSize)
   expect(bench.everyCommitted()).toEqual([`${groupId} orders 0: 1`])
+})
+
+test('a commit that the log finds too long is refused as a whole, also in a transaction', () => {
+  const bench = new Bench()
+  bench.commit({ 0: 1 })
+  bench.holds = true
+  for (const token of [bench.commit({ 0: 2, 1: 2 }), bench.commitPending({ 0: 3, 1: 3 })]) {
+    bench.settle(ErrorCode.MessageTooLarge)
+    expect(bench.commitErrors(token)).toEqual(Array(2).fill(ErrorCode.InvalidCommitOffsetSize))
+  }
+  expect([bench.committed(0), bench.committed(1)]).toEqual([1, -1])
 })
 
 test('a fetch with requireStable waits for the commits in flight', () => {

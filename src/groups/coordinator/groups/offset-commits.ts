@@ -10,7 +10,7 @@ import type {
   OffsetCommitResponse,
 } from '../../../base/wire/generated/08-offset-commit.ts'
 import type { OffsetDeleteRequest, OffsetDeleteResponse } from '../../../base/wire/generated/47-offset-delete.ts'
-import { appendError } from '../append-error.ts'
+import { offsetsAppendError } from '../append-error.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
 import { ClassicGroup } from './classic/group.ts'
@@ -22,7 +22,6 @@ import type { Groups } from './groups.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 
 const GROUP_ID_NOT_FOUND_FROM = 9
-const TOO_LARGE = appendError(ErrorCode.MessageTooLarge) as ErrorCode
 
 /** The offsets of an OffsetCommit or a TxnOffsetCommit. */
 type RequestedOffsets = Pick<OffsetCommitRequest, 'topics' | 'retentionTimeMs'>
@@ -79,7 +78,7 @@ export class OffsetCommits {
     if (writes.length === 0) respond(ErrorCode.None)
     else {
       this.beforeCommit(group)
-      this.write(group, writes, (error) => respond(appendError(error)))
+      this.write(group, writes, (error) => respond(offsetsAppendError(error)))
     }
     this.#groups.forgetIfBlank(group)
   }
@@ -126,7 +125,7 @@ export class OffsetCommits {
       })
     })
     if (writes.length === 0 || this.#mayFitBatch(group!, writes)) return { errors, writes }
-    const refuse = (error: ErrorCode) => (error === ErrorCode.None ? TOO_LARGE : error)
+    const refuse = (error: ErrorCode) => (error === ErrorCode.None ? ErrorCode.InvalidCommitOffsetSize : error)
     return { errors: errors.map((ofTopic) => ofTopic.map(refuse)), writes: [] }
   }
 
@@ -164,8 +163,8 @@ export class OffsetCommits {
     const respond = (errorCode: number): void =>
       this.#turn.respond(event.token, { errorCode, topics: errorCode === 0 ? topics : [] })
     if (writes.length === 0) respond(ErrorCode.None)
-    else if (!this.#mayFitBatch(group, writes)) respond(TOO_LARGE)
-    else this.write(group, writes, (error) => respond(appendError(error)))
+    else if (!this.#mayFitBatch(group, writes)) respond(ErrorCode.InvalidCommitOffsetSize)
+    else this.write(group, writes, (error) => respond(offsetsAppendError(error)))
   }
 
   /** Appends the writes as one batch. */

@@ -10,7 +10,7 @@ import type {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from '../../../base/wire/generated/28-txn-offset-commit.ts'
-import { appendError } from '../append-error.ts'
+import { offsetsAppendError } from '../append-error.ts'
 import type { RequestEvent } from '../contract.ts'
 import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
 import type { Turn } from '../turn.ts'
@@ -63,7 +63,7 @@ export class TransactionalCommits {
       this.#turn.respond(event.token, { topics: results })
     }
     if (writes.length === 0) respond(ErrorCode.None)
-    else this.#write(group!, writes, request, (error) => respond(appendError(error)))
+    else this.#write(group!, writes, request, (error) => respond(offsetsAppendError(error)))
     if (group) this.#groups.forgetIfBlank(group)
   }
 

@@ -29,7 +29,9 @@ export function writeRejection(error: number): Rejection {
   const isTooLarge = error === ErrorCode.MessageTooLarge
   return {
     code: appendError(error),
-    message: isTooLarge ? "The group's records do not fit into one batch: raise message.max.bytes." : null,
+    message: isTooLarge
+      ? "The group's records do not fit into one batch: raise max.message.bytes of __consumer_offsets."
+      : null,
   }
 }
 
