@@ -27,17 +27,17 @@ export function whyUnreadable(file: string, error: unknown): string {
 }
 
 /** Reads a file of bounded size. The size of a pipe or a device is not known before it is read. */
-export function readBytes(file: string): Buffer {
+export function readBytes(file: string, bytesMax = FILE_BYTES_MAX): Buffer {
   const descriptor = openSync(file, 'r')
   try {
-    const bytes = Buffer.allocUnsafe(FILE_BYTES_MAX + 1)
+    const bytes = Buffer.allocUnsafe(bytesMax + 1)
     let length = 0
     let read = 0
     do {
       read = readSync(descriptor, bytes, length, bytes.length - length, null)
       length += read
     } while (read > 0 && length < bytes.length)
-    if (length > FILE_BYTES_MAX) throw new Error(`it has more than ${FILE_BYTES_MAX} bytes`)
+    if (length > bytesMax) throw new Error(`it has more than ${bytesMax} bytes`)
     return bytes.subarray(0, length)
   } finally {
     closeSync(descriptor)

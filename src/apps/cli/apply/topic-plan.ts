@@ -71,19 +71,19 @@ export async function unprunedLines(client: Client): Promise<string[]> {
  * reassignments.
  */
 function factorFinder(client: Client) {
-  let placed: Promise<readonly FoundPartition[] | null> | undefined
+  let placed: Promise<ReadonlyMap<string, FoundPartition[]> | null> | undefined
   return async (wanted: number, { name, partitions }: MetadataResponseTopic): Promise<number | undefined> => {
     const listed = partitions.map(({ replicaNodes }) => replicaNodes.length).find((factor) => factor !== wanted)
     if (listed === undefined) return undefined
 
     // A user who may not list the reassignments gets the verdict of the metadata.
     placed ??= findPlacement(client).then(
-      (placement) => placement.partitions,
+      (placement) => Map.groupBy(placement.partitions, ({ topic }) => topic),
       (error) => (error instanceof RefusedError ? null : Promise.reject(error)),
     )
-    const all = await placed
-    if (all === null) return listed
-    return all.find(({ topic, replicas }) => topic === name && replicas.length !== wanted)?.replicas.length
+    const byTopic = await placed
+    if (byTopic === null) return listed
+    return byTopic.get(name!)?.find(({ replicas }) => replicas.length !== wanted)?.replicas.length
   }
 }
 

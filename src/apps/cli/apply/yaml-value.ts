@@ -5,13 +5,19 @@
 import type * as Yaml from 'yaml'
 import { KnownNames } from '../../../base/config/names.ts'
 import { readBytes, whyUnreadable } from '../../../base/config/settings-file.ts'
+import { MIB } from '../../../base/lib/units.ts'
 import { decodeText } from '../../../base/lib/utf8-text.ts'
 import { shownText } from '../table.ts'
 import { InputError } from '../terminal.ts'
 
+/** This is room for about 50,000 topics with a few configs each. */
+const FILE_BYTES_MAX = 8 * MIB
 /** The limit counts an alias as all that it stands for. */
 const VALUES_MAX = 500_000
+/** The parser keeps each word, sign and blank. A value on a line of its own has seven, with its key. */
+const TOKENS_MAX = 8 * VALUES_MAX
 const DEPTH_MAX = 32
+const TOO_DEEP = `it is nested deeper than ${DEPTH_MAX} levels`
 const MERGE = '<<'
 
 type Content = string | null | Value[] | Map<string, Value>
@@ -99,23 +105,26 @@ export async function readYaml(file: string): Promise<Value> {
   const yaml = await import('yaml')
   const lineCounter = new yaml.LineCounter()
   // The library's check for duplicate keys takes quadratic time.
-  const options = { schema: 'failsafe', lineCounter, prettyErrors: false, uniqueKeys: false, merge: false }
+  const options = { schema: 'failsafe', uniqueKeys: false, merge: false }
   const text = textOf(file, new yaml.Lexer())
-  const document = yaml.parseDocument(text, options)
   const sourceAt = (offset = 0) => `${file}:${Math.max(1, lineCounter.linePos(offset).line)}`
   const root = new Value(sourceAt(), 'the file', null)
-  for (const { pos, code, message } of [...document.errors, ...document.warnings]) {
-    const problem = code === 'MULTIPLE_DOCS' ? 'a second document begins here: a file has one' : message
+  const tokens = tokensOf(text, yaml, lineCounter, (offset, problem) =>
+    new Value(sourceAt(offset), '', null).refuse(problem),
+  )
+  const [document, second] = new yaml.Composer(options).compose(tokens, true, text.length)
+  for (const { pos, message } of [...document!.errors, ...document!.warnings]) {
     const line = text.split('\n')[lineCounter.linePos(pos[0]).line - 1] ?? ''
     const hint = /[\p{Cf}\u00a0]/u.test(line) ? `; the line has an invisible character: ${quoted(line)}` : ''
-    new Value(sourceAt(pos[0]), '', null).refuse(problem + hint)
+    new Value(sourceAt(pos[0]), '', null).refuse(message + hint)
   }
+  if (second) new Value(sourceAt(second.range[0]), '', null).refuse('a second document begins here: a file has one')
   const anchors = new Map<string, { content: Content; count: number }>()
   let count = 0
 
   function convert(node: Yaml.ParsedNode | null, at: Value, depth: number): Value {
     const before = count++
-    if (depth > DEPTH_MAX) at.refuse(`it is nested deeper than ${DEPTH_MAX} levels`)
+    if (depth > DEPTH_MAX) at.refuse(TOO_DEEP)
     const content = node && contentOf(node, at, depth + 1)
     if (count > VALUES_MAX) at.refuse(`with its aliases, the file has more than ${VALUES_MAX} values`)
     if (node?.anchor) anchors.set(node.anchor, { content, count: count - before })
@@ -153,7 +162,26 @@ export async function readYaml(file: string): Promise<Value> {
     return entries
   }
 
-  return convert(document.contents, root, 0)
+  return convert(document!.contents, root, 0)
+}
+
+/** The library recurses for each level, and keeps the whole document. So the limits apply while it parses. */
+function* tokensOf(
+  text: string,
+  { Lexer, Parser }: typeof Yaml,
+  lineCounter: Yaml.LineCounter,
+  refuse: (offset: number, problem: string) => never,
+): Generator<Yaml.CST.Token> {
+  const parser = new Parser(lineCounter.addNewLine)
+  lineCounter.addNewLine(0)
+  let count = 0
+  for (const lexeme of new Lexer().lex(text)) {
+    yield* parser.next(lexeme)
+    // Besides the levels, the stack has the document and a scalar.
+    if (parser.stack.length > DEPTH_MAX + 2) refuse(parser.offset, TOO_DEEP)
+    if (++count > TOKENS_MAX) refuse(parser.offset, 'the file has too many values: divide it into several')
+  }
+  yield* parser.end()
 }
 
 function textOf(file: string, lexer: Yaml.Lexer): string {
@@ -161,7 +189,7 @@ function textOf(file: string, lexer: Yaml.Lexer): string {
   const withoutComments = (text: string) =>
     Array.from(lexer.lex(withLineFeeds(text)), (token) => (token.startsWith('#') ? '' : token)).join('')
   try {
-    return withLineFeeds(decodeText(readBytes(file), withoutComments))
+    return withLineFeeds(decodeText(readBytes(file, FILE_BYTES_MAX), withoutComments))
   } catch (error) {
     throw new InputError(whyUnreadable(file, error))
   }

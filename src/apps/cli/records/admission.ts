@@ -105,7 +105,7 @@ function bytesAtMost({ key, value, headers }: GivenRecord): number {
   return bytes
 }
 
-function beyond(what: string, topic: string, config: Config): InputError {
+export function beyond(what: string, topic: string, config: Config): InputError {
   return new InputError(
     `${what} for ${topic}: first raise the limit with \`millrace config set --topic ${topic} ${config}=…\``,
   )

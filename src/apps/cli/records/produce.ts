@@ -1,11 +1,11 @@
 // `millrace produce`: lines of the standard input, or whole files, become records.
 
-import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { NamedValue } from '../../../client/admin/configs.ts'
 import { producerLeaders } from '../../../client/admin/key-placement.ts'
 import type { RecordHeader } from '../../../client/records.ts'
+import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { COMPRESSIONS, collect, collectConfig } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { type Amount, progressText, showingProgress } from '../progress.ts'
@@ -13,10 +13,12 @@ import { reportingErrors, routerOf } from '../remote.ts'
 import { type Encode, type EncodingOptions, encoderOf } from '../schema/coding.ts'
 import { withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
-import { checkHeaders, PLACINGS } from './admission.ts'
+import { checkHeaders, limitsOf, PLACINGS } from './admission.ts'
 import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
 import { type InputFormat, type LineFields, parseInputFormat } from './input-format.ts'
 import { Lines } from './lines.ts'
+import { isKnown } from './new-topics.ts'
+import { readFiles } from './record-files.ts'
 import { type GivenRecord, recordFromJson } from './record-json.ts'
 import { inLine, type NumberedRecord, Target, type TargetOptions } from './target.ts'
 
@@ -31,9 +33,6 @@ interface ProduceOptions extends EncodingOptions, TargetOptions {
   readonly format?: InputFormat
   readonly encoding?: Encoding
 }
-
-/** This is far more than a broker accepts as a record. */
-const FILES_BYTES_MAX = 256 << 20
 
 /** Turns a line into a record. Returns null for a line that is skipped. */
 type ReadRecord = (line: Buffer) => GivenRecord | null
@@ -102,9 +101,10 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
   try {
     checkHeaders(commonOf(options).headers)
     const encode = await encoderOf(topic, options)
-    const given = (await recordsOfOptions(options))?.map((record) => encode?.(record) ?? record) ?? null
+    const leaders = producerLeaders(router, topic)
+    const given = (await recordsOfOptions(leaders, options))?.map((record) => encode?.(record) ?? record) ?? null
     const readRecord = encode === null ? readerOf(options) : encodingReader(readerOf(options), encode)
-    const target = await Target.find(producerLeaders(router, topic), failing, options)
+    const target = await Target.find(leaders, failing, options)
     const sample = (): Amount => {
       const read = inputRead?.() ?? null
       const records = { done: target.sender?.writtenCount ?? 0, total: null, unit: 'records' } as const
@@ -151,25 +151,14 @@ async function sendLines(input: Readable, lines: Lines, target: Target, read: Re
 }
 
 /** Resolves to null if the records come from standard input. Every file is read before anything is produced. */
-async function recordsOfOptions(options: ProduceOptions): Promise<GivenRecord[] | null> {
-  const { file: paths, key, tombstone, format } = options
+async function recordsOfOptions(leaders: TopicLeaders, options: ProduceOptions): Promise<GivenRecord[] | null> {
+  const { file: paths, key, tombstone, format, schema, compression = 'none' } = options
   if (tombstone && key !== undefined && format === undefined) return [{ ...commonOf(options), value: null }]
   if (paths === undefined) return null
-  const records: GivenRecord[] = []
-  let bytesLeft = FILES_BYTES_MAX
-  for (const path of paths) {
-    const pieces: Buffer[] = []
-    try {
-      for await (const piece of createReadStream(path, { end: bytesLeft })) pieces.push(piece)
-    } catch (error) {
-      throw new InputError(`${path} cannot be read: ${(error as NodeJS.ErrnoException).code}`)
-    }
-    const value = Buffer.concat(pieces)
-    bytesLeft -= value.length
-    if (bytesLeft < 0) throw new InputError(`${path}: the files exceed ${FILES_BYTES_MAX >> 20} MiB`)
-    records.push({ ...commonOf(options), value })
-  }
-  return records
+  // A codec or a schema may make a record of a longer file.
+  const isLimitKnown = compression === 'none' && schema === undefined && (await isKnown(leaders))
+  const valueBytesMax = isLimitKnown ? (await limitsOf(leaders)).batchBytesMax : Number.POSITIVE_INFINITY
+  return (await readFiles(paths, leaders.topic, valueBytesMax)).map((value) => ({ ...commonOf(options), value }))
 }
 
 function commonOf({ key, encoding, partition, header = [] }: ProduceOptions) {

@@ -42,6 +42,12 @@ test('names stay as they are written, and anchors share configs', async () => {
   ])
 })
 
+test('a file may be far longer than one of settings, up to its own limit', async () => {
+  const padded = (bytes: number) => `${SAMPLE}#${'x'.repeat(bytes - Buffer.byteLength(SAMPLE) - 1)}`
+  expect(await read(padded(8 << 20))).toEqual(await read(SAMPLE))
+  await expect(read(padded((8 << 20) + 1))).rejects.toThrow('it has more than 8388608 bytes')
+})
+
 const topic = (line: string) => `topics:\n  a:\n    ${line}`
 const acl = (line: string) => `acls:\n  - principal: User:a\n    operation: Read\n    ${line}`
 const bomb = Array.from({ length: 30 }, (_, i) => `a${i + 1}: &a${i + 1} [*a${i}, *a${i}]`)
@@ -81,6 +87,9 @@ test.each<[string | Buffer, string]>([
   ['topics: &a {b: *a}', '1: *a has no anchor'],
   [['a0: &a0 x', ...bomb].join('\n'), '17: with its aliases, the file has more than'],
   [`topics: ${'['.repeat(100)}${']'.repeat(100)}`, '1: it is nested deeper'],
+  [`topics: ${'['.repeat(20_000)}${']'.repeat(20_000)}`, '1: it is nested deeper'],
+  [`topics:\n${'- '.repeat(20_000)}a\nacls: []`, '2: it is nested deeper'],
+  [`topics:\n${'? '.repeat(20_000)}a\nacls: []`, '2: it is nested deeper'],
 ])('file %# is refused with its line and cause', async (content, problem) => {
   await expect(read(content)).rejects.toThrow(`${join(root, 'f')}:${problem}`)
 })
