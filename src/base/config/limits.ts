@@ -68,6 +68,11 @@ export const LIMITS = {
   /** The segment files that a shard keeps open, if there are enough file descriptors. */
   segmentFilesOpenMax: 1024,
   segmentFilesOpenMin: 16,
+  /**
+   * A leader takes no client's batch that would begin a further segment. Each costs memory, files, and a line in every
+   * checkpoint of its log. With the default `segment.bytes`, this many hold 100 TB.
+   */
+  partitionSegmentsMax: 100_000,
   /** Removed segments whose space is still being freed take at most 1/n as many more. */
   removedFilesShare: 4,
   /**

@@ -45,6 +45,8 @@ import {
   type RecordError,
   recordErrorMessage,
   recordErrorsOf,
+  TOO_MANY_SEGMENTS,
+  TOO_MANY_SEGMENTS_MESSAGE,
 } from './record-errors.ts'
 import type { ProduceScreen, RequestPolicy } from './request-policy.ts'
 
@@ -362,6 +364,7 @@ export class ProduceCall extends Call {
 
   #explain(row: PartitionRow, error: number): void {
     if (error !== ErrorCode.PolicyViolation && !isRefusal(error)) return
+    if (error === TOO_MANY_SEGMENTS) row.errorMessage = TOO_MANY_SEGMENTS_MESSAGE
     const clientSoftware = this.owner?.clientSoftware ?? ''
     const batch = {
       topic: this.#topicOf(row)?.image.name ?? row.name,

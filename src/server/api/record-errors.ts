@@ -4,6 +4,7 @@
 // shard still holds the records when it gets one, so it can find the invalid ones for the response.
 
 import { decompressedBatch } from '../../base/compression/record-batches.ts'
+import { LIMITS } from '../../base/config/limits.ts'
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { assert } from '../../base/lib/assert.ts'
 import {
@@ -42,6 +43,11 @@ export function refusal(code: ErrorCode, reason: number): number {
   refusals.add(error)
   return error
 }
+
+export const TOO_MANY_SEGMENTS = refusal(ErrorCode.PolicyViolation, 0)
+export const TOO_MANY_SEGMENTS_MESSAGE =
+  `The partition has reached the limit of ${LIMITS.partitionSegmentsMax} segments. Raise segment.bytes, segment.ms or ` +
+  "segment.index.bytes of the topic, whichever ends its segments, or shorten the topic's retention."
 
 const MESSAGES: Readonly<Record<number, string>> = {
   [RECORDS_WITHOUT_KEY]: 'The topic is compacted, and records of the batch have no key.',

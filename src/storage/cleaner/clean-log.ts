@@ -26,6 +26,7 @@ import { withoutMovedKeys } from '../log/key-drop.ts'
 import { readWholeBatches } from '../log/read/whole-batches.ts'
 import { TombstoneHold, type TombstoneReport } from '../log/retention-hold.ts'
 import { segmentPath } from '../log/segment/segment.ts'
+import { countUpTo } from '../log/segment/segment-list.ts'
 import { BatchCleaner, plainBatchAt } from './batch-cleaner.ts'
 import { CleanedSegment } from './cleaned-segment.ts'
 import type { CleaningJob } from './cleaning-job.ts'
@@ -290,7 +291,7 @@ class CleaningPass {
 
   #changeOf(group: readonly SegmentSizes[], { segment }: CleanedSegment): SegmentChange {
     const replaced = group.map(({ baseOffset }) => baseOffset)
-    const next = this.#job.segments.find(({ baseOffset }) => baseOffset > replaced.at(-1)!)
+    const next = this.#job.segments[countUpTo(this.#job.segments, replaced.at(-1)!)]
     const { baseOffset, appendedBytes, firstTimestamp, largestTimestamp, largestTimestampOffset } = segment
     return {
       baseOffset,

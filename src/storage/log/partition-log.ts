@@ -317,9 +317,14 @@ export class PartitionLog extends LogGaps {
     return this.#list.of(offset)
   }
 
+  /** The first segment that begins after this one, which may be gone. */
+  segmentAfter({ baseOffset }: Segment): Segment | undefined {
+    return this.#list.after(baseOffset)
+  }
+
   /** The base offset of the next segment, or the log end offset for the active one. */
   endOffsetOf(segment: Segment): number {
-    return this.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)?.baseOffset ?? this.endOffset
+    return this.segmentAfter(segment)?.baseOffset ?? this.endOffset
   }
 
   /** Begins a new segment for the next batch. Nothing happens while the active segment is empty. */

@@ -44,18 +44,28 @@ export function expiredCount(log: PartitionLog, timeMs: number): number {
  * Returns the segment after the `count` expired ones if its age decides and must be looked up first; otherwise null.
  */
 export function undatedSegment(log: PartitionLog, count: number): Segment | null {
-  const { cleanupPolicy, retentionMs } = log.config
   const segments = log.retained
-  if (
-    !cleanupPolicy.delete ||
-    !log.partition.isLeader ||
-    retentionMs === Number.POSITIVE_INFINITY ||
-    !mayGo(log, segments, count)
-  )
-    return null
+  if (!expiresByAge(log) || !mayGo(log, segments, count)) return null
   // An evicted run always has a date.
   const segment = segments[count] as Segment
   return dateOf(segment) === Number.POSITIVE_INFINITY ? segment : null
+}
+
+/**
+ * Yields each segment whose age decides and must be looked up first. It goes on if that segment has then turned out to
+ * be expired.
+ */
+export function* undatedSegments(log: PartitionLog, timeMs: number): Generator<Segment> {
+  const segments = [...log.retained]
+  for (let i = expiredCount(log, timeMs); expiresByAge(log) && mayGo(log, segments, i); i++) {
+    const segment = segments[i] as Segment
+    if (dateOf(segment) === Number.POSITIVE_INFINITY) yield segment
+    if (timeMs - dateOf(segment) <= log.config.retentionMs) return
+  }
+}
+
+function expiresByAge({ config, partition }: PartitionLog): boolean {
+  return config.cleanupPolicy.delete && partition.isLeader && config.retentionMs !== Number.POSITIVE_INFINITY
 }
 
 function expiredBySize(log: PartitionLog, segments: readonly Retained[], first: number): number {

@@ -14,7 +14,7 @@ import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { expiredBefore, formerProducersOf } from '../log/policy-answers.ts'
-import { expiredCount, undatedSegment } from '../log/retention.ts'
+import { expiredCount, undatedSegment, undatedSegments } from '../log/retention.ts'
 import { loadLargestTimestamp } from '../log/segment/index-files.ts'
 import { Segment } from '../log/segment/segment.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
@@ -224,12 +224,8 @@ export class Retention {
 
   /** Loads the timestamps that decide which segments have expired. */
   async #dateOldest(log: PartitionLog, timeMs: number): Promise<void> {
-    let dated: Segment | null = null
-    while (!log.isClosed) {
-      const segment = undatedSegment(log, expiredCount(log, timeMs))
-      // The same segment comes again if it has grown meanwhile.
-      if (segment === null || segment === dated || !(await this.#date(log, segment, timeMs))) return
-      dated = segment
+    for (const segment of undatedSegments(log, timeMs)) {
+      if (log.isClosed || !(await this.#date(log, segment, timeMs))) return
     }
   }
 
@@ -272,12 +268,12 @@ function confirmedCount(log: PartitionLog, timeMs: number): number {
   const { retained } = log
   const expired = expiredCount(log, timeMs)
   let count = agelessCount(log)
-  while (count < expired && !isUnconfirmed(retained[count]!) && !awaitsRecords(log, count)) count++
+  while (count < expired && !isUnconfirmed(retained[count]!) && !awaitsRecords(log, retained, count)) count++
   return count
 }
 
 /** The records that a repair may still bring back can be younger than the segment's others. */
-function awaitsRecords({ damage, retained, endOffset }: PartitionLog, index: number): boolean {
+function awaitsRecords({ damage, endOffset }: PartitionLog, retained: readonly Retained[], index: number): boolean {
   if (damage === null || damage.isLost) return false
   return damage.hasHoleBetween(retained[index]!.baseOffset, retained[index + 1]?.baseOffset ?? endOffset)
 }

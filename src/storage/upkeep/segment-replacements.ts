@@ -9,6 +9,7 @@ import { commitSwap, finishSwap, forgetMerges, replacementOf, type SegmentChange
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Segment } from '../log/segment/segment.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
+import { indexAt } from '../log/segment/segment-list.ts'
 import type { FileChanges } from '../shard-storage/disk/file-changes.ts'
 import type { Drainer } from '../shard-storage/write/drainer.ts'
 
@@ -35,8 +36,10 @@ export class SegmentReplacements {
   replace(log: PartitionLog, segments: readonly Segment[], change: SegmentChange): Promise<boolean> {
     const { fileChanges, onFailure } = this.#options
     return fileChanges.run(log, async () => {
-      const replaced = segments.filter(({ baseOffset }) => change.replaced.includes(baseOffset))
-      const isThere = replaced.every((segment) => !segment.isGone && log.segments.includes(segment))
+      const replaced = change.replaced.map((baseOffset) => segments[indexAt(segments, baseOffset)]!)
+      const isThere = replaced.every(
+        (each, i) => each.baseOffset === change.replaced[i] && !each.isGone && log.segmentOf(each.baseOffset) === each,
+      )
       if (!isThere || !log.config.cleanupPolicy.compact || log.damage !== null) return false
       try {
         await this.#replace(log, replaced, change)

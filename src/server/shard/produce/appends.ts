@@ -59,6 +59,7 @@ import { stampOffset, stampTimestamp } from './batch-stamps.ts'
 import { CommitTimeouts } from './commit-timeouts.ts'
 import type { Decompressions } from './decompressions.ts'
 import type { Recompressions } from './recompressions.ts'
+import { checkSegmentCount } from './segment-count.ts'
 import { checkSiteSequence, mayComeFromOtherSite } from './site-sequences.ts'
 import type { TransactionVerifications } from './transaction-verification.ts'
 import { ValidatedBatch } from './validated-batch.ts'
@@ -247,6 +248,7 @@ export class Appends {
     if (error !== ErrorCode.None) return error
     error = this.#checkProducer(log, batch)
     if (error === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
+    if (error === ErrorCode.None) error = checkSegmentCount(log, batch, this)
     if (error === ErrorCode.None && append.condition !== null) error = this.#options.judge(log, batch, append.condition)
     if (error === ErrorCode.None && hasPolicies) error = accept(log, batch)
     if (error === ErrorCode.None && append.expectedOffset !== -1) error = checkEnd(log, append)

@@ -113,7 +113,7 @@ export class FileRuns {
     const holder = files.holderOf(segment)
     holds.hold(holder)
     try {
-      const next = log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)
+      const next = log.segmentAfter(segment)
       const wanted = { from: offset, to: log.readableUpTo(offset) }
       const segmentEnd = Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, log.drainedOffset, wanted.to)
       const start = await this.#positionOf(log, segment, file, offset)

@@ -8,6 +8,7 @@ import { type AbortedTransaction, NONE_ABORTED } from '../producers/aborted-tran
 import { loadAborted } from '../segment/aborted-index.ts'
 import type { LoadedIndexes } from '../segment/loaded-indexes.ts'
 import type { Segment } from '../segment/segment.ts'
+import { indexAt } from '../segment/segment-list.ts'
 import type { StableRead } from './commit-limit.ts'
 
 /** The most aborted transactions that one response lists, unless more were open at once. */
@@ -40,7 +41,7 @@ export class AbortedSearch implements StableRead {
     this.#missing = null
     if (log.transactions === null || offset >= this.limit) return true
     const { segments } = log
-    for (let i = segments.indexOf(log.segmentOf(offset)); i < segments.length; i++) {
+    for (let i = indexAt(segments, offset); i < segments.length; i++) {
       const segment = segments[i]!
       const aborted = segment.aborted ?? loaded?.get(segment)
       if (aborted === undefined) {

@@ -171,7 +171,7 @@ export class LogReader {
       }
       // The cleaner may have merged the following segments into this one's replacement, which must not be skipped.
       if (segment.isGone) continue
-      const next = log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)
+      const next = log.segmentAfter(segment)
       if (next === undefined || next.baseOffset >= limitOf(log, kind)) return false
       if (!log.hasGaps) throw new UnreadableOffsetError(segment, from)
       const holeOffset = log.readableUpTo(from)
@@ -220,10 +220,10 @@ function addAborted(tables: SliceTables, kind: FetchIsolation | StableRead, endO
 }
 
 /** Returns an offset beyond all batches before `position` of the segment's file, as close as the index allows. */
-function offsetAfter({ segments }: PartitionLog, segment: Segment, offsets: OffsetIndex, position: number): number {
+function offsetAfter(log: PartitionLog, segment: Segment, offsets: OffsetIndex, position: number): number {
   const indexed = segment.baseOffset + offsets.offsetAfter(position)
   if (Number.isFinite(indexed)) return indexed
-  return segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)?.baseOffset ?? Number.POSITIVE_INFINITY
+  return log.segmentAfter(segment)?.baseOffset ?? Number.POSITIVE_INFINITY
 }
 
 /** Whether some records before `limit` come after this segment's file. */

@@ -131,7 +131,8 @@ export async function walkSegments(options: WalkOptions, walked: Walked, bases: 
   const isLastClosed = last !== undefined && (isEndLost || isDamaged(options, last.baseOffset))
   if (isLastClosed && last.baseOffset < walked.endOffset) await beginSegment(disk, identity, segments, walked.endOffset)
 
-  const stored = segments.filter((segment) => isWalked(segment) && bases.includes(segment.baseOffset))
+  const found = new Set(bases)
+  const stored = segments.filter((segment) => isWalked(segment) && found.has(segment.baseOffset))
   for (const segment of stored) await storeIndexes(disk, segment)
   if (bases.length === 0) return
   // After a power cut, files that were removed must not come back, and the others must be there.

@@ -14,6 +14,23 @@ export interface RollSource {
   chance(): number
 }
 
+/** Returns how many of the segments, which are in order, begin at or before `offset`. */
+export function countUpTo(segments: readonly { readonly baseOffset: number }[], offset: number): number {
+  let low = 0
+  let high = segments.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (segments[middle]!.baseOffset <= offset) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+/** Returns the index of the segment that holds `offset`, or 0 if that is before all of them. */
+export function indexAt(segments: readonly Segment[], offset: number): number {
+  return Math.max(0, countUpTo(segments, offset) - 1)
+}
+
 export class SegmentList {
   /** The array stays the same object for as long as the log lives. */
   readonly all: Segment[]
@@ -40,14 +57,12 @@ export class SegmentList {
 
   /** The segment that holds `offset`, which is drained. */
   of(offset: number): Segment {
-    let low = 0
-    let high = this.all.length - 1
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1
-      if (this.all[middle]!.baseOffset <= offset) low = middle
-      else high = middle - 1
-    }
-    return this.all[low]!
+    return this.all[indexAt(this.all, offset)]!
+  }
+
+  /** Returns the first segment that begins after `offset`. */
+  after(offset: number): Segment | undefined {
+    return this.all[countUpTo(this.all, offset)]
   }
 
   /** Begins an empty segment at `baseOffset`. `producers` is the producer state there. */

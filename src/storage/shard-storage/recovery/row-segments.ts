@@ -15,6 +15,7 @@ import { isUnusable, probeSegment } from '../../log/read/segment-probe.ts'
 import type { WalkOptions } from '../../log/read/segment-walk.ts'
 import { loadIndexes } from '../../log/segment/index-files.ts'
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
+import { countUpTo } from '../../log/segment/segment-list.ts'
 import { caseOf, type LogPlan, SEGMENT_CASES } from './decisions.ts'
 
 export interface RowSegmentsOptions extends Pick<LogPlan, 'walk' | 'endWithoutFile'> {
@@ -90,11 +91,9 @@ function listedSegmentsOf(options: RowSegmentsOptions, checkpointRow: PartitionC
 
 export function fingerprintOf(row: PartitionCheckpoint, baseOffset: number): number | null {
   const { sealedSegments = [], fingerprints = [], segmentBaseOffset } = row
-  const index =
-    baseOffset === segmentBaseOffset
-      ? sealedSegments.length
-      : sealedSegments.findIndex((each) => each.baseOffset === baseOffset)
-  return fingerprints[index] ?? null
+  if (baseOffset === segmentBaseOffset) return fingerprints[sealedSegments.length] ?? null
+  const index = countUpTo(sealedSegments, baseOffset) - 1
+  return sealedSegments[index]?.baseOffset === baseOffset ? (fingerprints[index] ?? null) : null
 }
 
 export interface RowSegment {
