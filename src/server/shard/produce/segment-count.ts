@@ -14,7 +14,7 @@ export function checkSegmentCount(
   batch: Pick<OfferedBatch, 'isInternal' | 'length' | 'maxTimestamp' | 'recordCount'>,
   time: { readonly wallMs: number },
 ): number {
-  if (log.segments.length < LIMITS.partitionSegmentsMax || batch.isInternal || log.config.isCopy) return ErrorCode.None
+  if (log.segments.length < LIMITS.partitionSegmentsMax || batch.isInternal) return ErrorCode.None
   const { active, config, endOffset } = log
   const maxTimestamp = config.logAppendTime ? time.wallMs : batch.maxTimestamp
   const measures = { baseOffset: endOffset, length: batch.length, maxTimestamp }
