@@ -5,6 +5,7 @@
 // deleted.
 // Invariant: the machine learns the outcomes of its appends in their order, and never within a step.
 
+import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { assert } from '../../../base/lib/assert.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Pieces } from '../../../base/memory/pieces.ts'
@@ -260,7 +261,8 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
 /** A coordinator of any kind. */
 export type AnyCoordinator = Coordinator<unknown, unknown>
 
-/** Returns the size of the longest batch that the coordinator's partition takes now. */
-export function batchBytesMaxOf({ log }: PartitionRoute, settings: { readonly 'message.max.bytes': number }): number {
-  return log ? Math.min(log.config.maxMessageBytes, log.config.segmentBytes) : settings['message.max.bytes']
+/** Returns the size of the longest batch that the coordinator's partition takes now, also before it has a log. */
+export function batchBytesMaxOf({ log, topic }: PartitionRoute, settingsOf: (topic: string) => TopicSettings): number {
+  const { maxMessageBytes, segmentBytes } = log?.config ?? settingsOf(topic.image.name)
+  return Math.min(maxMessageBytes, segmentBytes)
 }

@@ -3,6 +3,7 @@
 // Owner: the shard.
 
 import type { Settings } from '../../../base/config/settings.ts'
+import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import type { Clock, Random } from '../../../base/lib/env.ts'
 import { OFFSETS_TOPIC } from '../../../base/model/ids.ts'
 import { EARLIEST } from '../../../base/model/offset-marks.ts'
@@ -34,6 +35,7 @@ const MEMORY_USED_UP = 'the memory for groups is used up: delete groups, or rais
 export interface GroupCoordinatorsOptions extends HistoryTopicOptions, GroupServices, LeaderOffsetsOptions {
   image: ImageView
   settings: Settings
+  settingsOf: (topic: string) => TopicSettings
   /** Decides which topics a regular expression may match. If omitted, all. */
   authorizer?: Authorizer | undefined
   groupPolicies: readonly NewGroupPolicy[]
@@ -91,13 +93,13 @@ export class GroupCoordinators implements CoordinatorKind {
   }
 
   create(route: PartitionRoute, host: CoordinatorHost, memory: CoordinatorMemory): GroupCoordinator {
-    const { settings, random, trustedMs, counters, groupPolicies } = this.#options
+    const { settingsOf, random, trustedMs, counters, groupPolicies } = this.#options
     const machine = new GroupMachine({
       ...this.#shared,
       settings: {
         ...this.#settings,
         get batchBytesMax() {
-          return batchBytesMaxOf(route, settings)
+          return batchBytesMaxOf(route, settingsOf)
         },
       },
       policies: groupPolicies,

@@ -4,6 +4,7 @@
 // Owner: the shard that owns the partition of __share_group_state.
 
 import type { Settings } from '../../../base/config/settings.ts'
+import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { SHARE_STATE_TOPIC } from '../../../base/model/ids.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
@@ -19,6 +20,7 @@ import type { CoordinatorKind } from './coordinators.ts'
 export interface ShareCoordinatorsOptions {
   image: ImageView
   settings: Settings
+  settingsOf: (topic: string) => TopicSettings
   callOwner: CallOwner
   onShareCoordinator: () => void
 }
@@ -39,14 +41,14 @@ export class ShareCoordinators implements CoordinatorKind {
   }
 
   create(route: PartitionRoute, host: CoordinatorHost, memory: CoordinatorMemory): ShareCoordinator {
-    const { image, settings, callOwner } = this.#options
+    const { image, settings, settingsOf, callOwner } = this.#options
     const machine = new ShareStateMachine({
       settings: {
         updatesPerSnapshot: settings['share.coordinator.snapshot.update.records.per.snapshot'],
         snapshotIntervalMs: settings['share.coordinator.cold.partition.snapshot.interval.ms'],
         pruneIntervalMs: settings['share.coordinator.state.topic.prune.interval.ms'],
         get batchBytesMax() {
-          return batchBytesMaxOf(route, settings)
+          return batchBytesMaxOf(route, settingsOf)
         },
       },
       memory,
