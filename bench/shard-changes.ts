@@ -168,7 +168,7 @@ async function surge(name: string): Promise<number[]> {
   await broker.kill()
   if (process.env.SHOW)
     for (const line of broker.log.split('\n'))
-      if (/shard/.test(line) && /main/.test(line))
+      if (/shard|load is/.test(line) && /main/.test(line))
         console.log(Date.parse(JSON.parse(line).time) - startedMs, line.slice(60))
   rmSync(join(root, name), { recursive: true })
   const last = SURGE_SHARDS - 1

@@ -86,18 +86,28 @@ export class Listeners {
     }
   }
 
-  /** Starts accepting connections. `shard` is the first shard. Rejects if an address cannot be bound. */
-  async open(shard: ShardHandle, image: MetadataImage): Promise<void> {
+  /**
+   * Starts accepting connections, and calls `serve` once all ports are known. `shard` is the first shard. Rejects if an
+   * address cannot be bound.
+   */
+  async open(shard: ShardHandle, image: MetadataImage, serve: () => Promise<void>): Promise<void> {
     const { configured, native } = this.#options
     const isBound = this.#acceptors !== null
     if (native.kind === 'addon') this.#acceptors ??= await this.#accept()
     if (this.#acceptors !== null) await this.#followLimits(this.#acceptors, image)
-    if (isBound) return this.#acceptors!.resume()
+    if (isBound) {
+      this.#acceptors!.resume()
+      return serve()
+    }
     for (const [number, { name, host, port }] of configured.entries()) {
       const address = await resolveAddress(host)
       const bound = await listen(this.#acceptors ?? shard.call, number, { host, port }, address)
       this.bound[number] = { name, host, port: bound }
+      this.#acceptors?.pause()
     }
+    // A single node is fenced while it registers, and would refuse its first clients a new topic.
+    await serve()
+    this.#acceptors?.resume()
   }
 
   /** Opens a connection of the engine, whose listener's number follows the configured ones. */

@@ -328,8 +328,8 @@ export class LocalBroker implements EngineBroker {
     await strays.keep()
     plane.forgetDeletions()
     relocations.open()
-    if (this.#hasListeners) await this.#listeners.open(this.#shards.all[0]!, plane.image)
-    await this.#unlessFailed(this.#membership.serve())
+    const serve = () => this.#unlessFailed(this.#membership.serve())
+    await (this.#hasListeners ? this.#listeners.open(this.#shards.all[0]!, plane.image, serve) : serve())
     await this.#openServices(plane, directories)
     this.#env.disk.isPatient = true
     this.#shards.scale()

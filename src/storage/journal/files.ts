@@ -19,7 +19,8 @@ import { journalPath, SHARD_FILE, shardsOnDisk } from './checkpoint.ts'
 import { type JournalPlace, MANIFEST_FILE, ManifestWriter } from './manifest.ts'
 import { WRITE_ALIGNMENT } from './write-format.ts'
 
-const CHUNK_BYTES = 1 << 20
+/** Each write is a turn of the event loop, which takes long in a surge. Zeros that are only read take no memory. */
+const CHUNK_BYTES = 16 << 20
 const FILES_AT_ONCE = 16
 
 export interface JournalFilesOptions extends JournalPlace {
@@ -191,7 +192,7 @@ export class JournalFiles {
     // The journal grows under load. Its first files are written at a first start, which must be quick.
     const isPaced = this.count >= LIMITS.journalFiles
     const chunkBytes = isPaced ? LIMITS.backgroundPieceBytes : CHUNK_BYTES
-    if (this.#zeros.length === 0) this.#zeros = new Uint8Array(CHUNK_BYTES)
+    if (this.#zeros.length === 0) this.#zeros = new Uint8Array(Math.min(CHUNK_BYTES, fileBytes))
     for (let position = 0; position < fileBytes && !this.#isClosed; position += chunkBytes) {
       if (isPaced && position > 0) await file.sync()
       await file.write(this.#zeros.subarray(0, Math.min(chunkBytes, fileBytes - position)), position)

@@ -1,7 +1,7 @@
 // When shards begin and end, and when partitions spread: measurements in, plans out.
 import { expect, test } from 'vitest'
 import {
-  countAfter,
+  countAhead,
   homesAmong,
   NO_LOAD,
   partitionsToMove,
@@ -134,9 +134,9 @@ test("a coordinator's partition stays, and the others make room for its load", (
   expect(moved).toEqual(others)
 })
 
-test('the shards of the next doubling are launched only for a load that may need them', () => {
-  const after = (loads: readonly ShardLoad[], countMax = 16) => countAfter(firstPlan(loads)!, loads, countMax)
-  expect([after(alone(0.7)), after(alone(1)), after(alone(1, 1)), after(alone(1, 1), 5)]).toEqual([2, 4, 8, 5])
+test('the shards of the next doublings are launched only for a load that may need them', () => {
+  const after = (loads: readonly ShardLoad[], countMax = 16) => countAhead(firstPlan(loads)!, loads, countMax)
+  expect([after(alone(0.7)), after(alone(1)), after(alone(1, 1)), after(alone(1, 1), 5)]).toEqual([2, 4, 16, 5])
   expect(after(alone(1, 0.1))).toBe(2)
 })
 

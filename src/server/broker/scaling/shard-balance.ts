@@ -18,7 +18,7 @@ const LIGHT_MAX = 0.5
 const FULL_MIN = 0.6
 const STARVED_MIN = 0.9
 /** A shard that runs this much does not show how much more its load needs. */
-const SATURATED_MIN = 0.9
+const SATURATED_MIN = 0.8
 /** The same two bounds for the fill. Half of a limit leaves a load some seconds to grow before anything is refused. */
 const LIGHT_FILL_MAX = 0.4
 const FULL_FILL_MIN = 0.5
@@ -111,10 +111,14 @@ export function isStarved({ ran, waited }: ShardLoad): boolean {
   return ran + waited >= STARVED_MIN
 }
 
-/** Returns the number of shards that the next plan needs if this one's saturated shards and their partners are full. */
-export function countAfter({ count, spreads }: Plan, loads: readonly ShardLoad[], countMax: number): number {
+/**
+ * Returns the number of shards to launch for a plan. Its saturated shards may have to double once more, and twice if
+ * the load has outgrown one shard already.
+ */
+export function countAhead({ count, spreads }: Plan, loads: readonly ShardLoad[], countMax: number): number {
   const saturated = spreads.filter(({ from, to }) => to >= loads.length && loads[from]!.ran >= SATURATED_MIN)
-  return Math.min(countMax, count + 2 * saturated.length)
+  const times = loads.length > 1 ? 4 : 2
+  return Math.min(countMax, count + 2 * saturated.length * (times - 1))
 }
 
 /** Finds a partner for each full shard, the busiest first: the one with the least load, or else a new one. */

@@ -9,7 +9,7 @@ import type { Obstacle } from '../../../storage/shard-storage/obstacles.ts'
 import type { MovingShard, PartitionMove, WeighedPartition } from '../../shard/changes/changing-shard.ts'
 import { LoadMeter, type MeteredShard } from './load-meter.ts'
 import {
-  countAfter,
+  countAhead,
   homesAmong,
   isFull,
   isStarved,
@@ -115,7 +115,7 @@ export class ShardBalancer {
     // The partitions are weighed while their takers begin.
     const [weighed] = await Promise.all([
       Promise.all(spreads.map((spread) => this.#weigh(spread))),
-      count > loads.length ? this.#grow(count, countAfter(plan, loads, countMax)) : this.#endSparesIfDue(nowMs),
+      count > loads.length ? this.#grow(count, countAhead(plan, loads, countMax)) : this.#endSparesIfDue(nowMs),
     ])
     await scaler.keep(directory, Math.min(count, this.#running.length))
     if (spreads.length > 0) await this.#spread(spreads, weighed, loads)
