@@ -136,7 +136,7 @@ test("a coordinator's partition stays, and the others make room for its load", (
 
 test('the shards of the next doublings are launched only for a load that may need them', () => {
   const after = (loads: readonly ShardLoad[], countMax = 16) => countAhead(firstPlan(loads)!, loads, countMax)
-  expect([after(alone(0.7)), after(alone(1)), after(alone(1, 1)), after(alone(1, 1), 5)]).toEqual([2, 4, 16, 5])
+  expect([after(filled(0.5)), after(alone(1)), after(alone(0.7, 0.7)), after(alone(1, 1)), after(alone(1, 1), 5)]).toEqual([2, 4, 8, 16, 5])
   expect(after(alone(1, 0.1))).toBe(2)
 })
 

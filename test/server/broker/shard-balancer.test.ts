@@ -126,7 +126,7 @@ test('no shard begins that the machine has no room for', async () => {
 test('shards that were launched ahead of a surge end if it does not come', async () => {
   const { shares, pass } = node({ countMax: 8 })
   shares[0] = [1, 0]
-  expect(await pass(1500)).toEqual(['launch 4', ...SPREAD])
+  expect(await pass(1500)).toEqual(SPREAD.toSpliced(1, 0, 'launch 4'))
   shares.splice(0, 2, [0.55, 0], [0.55, 0])
   expect(await pass(60_000)).toEqual(['end spares'])
 })

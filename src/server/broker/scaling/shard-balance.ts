@@ -112,13 +112,13 @@ export function isStarved({ ran, waited }: ShardLoad): boolean {
 }
 
 /**
- * Returns the number of shards to launch for a plan. Its saturated shards may have to double once more, and twice if
- * the load has outgrown one shard already.
+ * Returns the number of shards to launch for a plan. Each pair with a new shard may have to double once more. If a load
+ * saturates several shards, it may need two more doublings.
  */
 export function countAhead({ count, spreads }: Plan, loads: readonly ShardLoad[], countMax: number): number {
-  const saturated = spreads.filter(({ from, to }) => to >= loads.length && loads[from]!.ran >= SATURATED_MIN)
-  const times = loads.length > 1 ? 4 : 2
-  return Math.min(countMax, count + 2 * saturated.length * (times - 1))
+  const isSurge = loads.length > 1 && loads.every(({ ran }) => ran >= SATURATED_MIN)
+  const pairs = spreads.filter(({ to, by }) => to >= loads.length && by === 'ran').length
+  return Math.min(countMax, count + 2 * pairs * (isSurge ? 3 : 1))
 }
 
 /** Finds a partner for each full shard, the busiest first: the one with the least load, or else a new one. */

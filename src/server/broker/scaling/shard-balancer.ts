@@ -126,7 +126,7 @@ export class ShardBalancer {
     return loads.every(({ ran }) => ran < IDLE_SHARE) && count === loads.length ? IDLE_MEASURE_MS : MEASURE_MS
   }
 
-  /** The shards up to `next` are launched too, and get ready while the wanted ones take their partitions. */
+  /** The shards up to `next` are launched afterwards, and get ready while the wanted ones take their partitions. */
   async #grow(wanted: number, next: number): Promise<void> {
     const { clock, scaler, directory, roomFor, lightMsMin, log } = this.#options
     const before = this.#running.length
@@ -135,8 +135,8 @@ export class ShardBalancer {
     const count = Math.min(wanted, allowed)
     const onFailure = (error: Error) =>
       log.warn({ err: error }, 'a shard could not begin: the node goes on with those that it has')
-    scaler.launch(directory, allowed)
     if (count > before) await scaler.grow(directory, count).catch(onFailure)
+    if (this.#running.length === wanted) scaler.launch(directory, allowed)
     const shards = this.#running.slice(before)
     if (shards.length > 0) log.info({ shards, tookMs: Math.round(clock.nowMs() - startedMs) }, 'shards have begun')
     if (this.#running.length < wanted) this.#growAtMs = clock.nowMs() + BACKOFF_MS_MAX
