@@ -21,6 +21,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
     'Requests and traffic',
     /^millrace_(request|too_old|connections|consumed|received|sent|sendfile|appended|misplaced|relayed|fetch|cold)/,
   ],
+  ['Producers', /^millrace_producers/],
   ['Topics', /^millrace_topic/],
   [
     'Partitions and replication',

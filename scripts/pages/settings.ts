@@ -19,7 +19,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Listeners', /listener|^security\.inter|^millrace\.http\./],
   [
     'Topics',
-    /^(num\.partitions|default\.|min\.insync|auto\.create|delete\.topic|compression\.|message\.max|max\.decompressed|producer\.|millrace\.(records|deletion))/,
+    /^(num\.partitions|default\.|min\.insync|auto\.create|delete\.topic|compression\.|message\.max|max\.decompressed|producer\.|millrace\.(records|deletion|producers))/,
   ],
   ['Durability and disks', /^(log\.dirs?|log\.flush\..*|millrace\.(durability|journal|write|io|stop|scrub)\b.*)$/],
   ['Segments', /^log\.(segment|index|roll|message)\./],

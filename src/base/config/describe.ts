@@ -30,6 +30,7 @@ const RESOLVED: ReadonlySet<string> = new Set<SettingName>([
   'millrace.arena.bytes',
   'millrace.journal.bytes',
   'millrace.journal.bytes.max',
+  'millrace.producers.max',
   ...REPLICA_COUNTS,
 ])
 

@@ -42,7 +42,13 @@ const PARTS = {
   'millrace.shard.index.bytes.max': 1 / 8,
 } as const
 
-type Fitted = Pick<Values, keyof typeof PARTS | 'millrace.arena.bytes' | 'socket.request.max.bytes'> & {
+/** The default limit allows one producer for this much memory, of which its cells take at most 224 bytes. */
+const MEMORY_BYTES_A_PRODUCER = 2048
+
+type Fitted = Pick<
+  Values,
+  keyof typeof PARTS | 'millrace.producers.max' | 'millrace.arena.bytes' | 'socket.request.max.bytes'
+> & {
   'millrace.shards': number
 }
 
@@ -80,7 +86,9 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
     isUnset(key) ? Math.min(values[key], Math.max(MIB, Math.floor(bytes * PARTS[key]))) : values[key]
   // Only the shards that never end have coordinators, so their limit does not shrink with the number of cores.
   const lasting = values['millrace.shards.gather.ms'] < 0 ? threads : directories
+  const producersFitting = isUnset('millrace.producers.max') ? memoryBytes / MEMORY_BYTES_A_PRODUCER : NO_LIMIT
   return {
+    'millrace.producers.max': Math.min(values['millrace.producers.max'], Math.floor(producersFitting)),
     'millrace.shards': shards,
     'millrace.arena.bytes': arenaBytes,
     'socket.request.max.bytes': requestBytesMax,

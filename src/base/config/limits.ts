@@ -117,6 +117,11 @@ export const LIMITS = {
    */
   directCheckpointBytes: 2048 * MIB,
   segmentCheckpointMs: 60_000,
+  /**
+   * The producers that one partition remembers. Its checkpoint row, its snapshots and the indexes of its tier list them
+   * all, and the shard serves nobody while it encodes those.
+   */
+  partitionProducersMax: 200_000,
   /** A shard takes at most this many partitions at once. Their producers wait until all have arrived. */
   partitionsMovedMax: 64,
   /** A spread looks at this many of a shard's busiest partitions. */

@@ -211,6 +211,13 @@ export const MILLRACE_DEFINITIONS = {
     documentation:
       'The maximum memory of a shard with coordinators for transactional ids. Each counts as 208 bytes and its name. New ids are rejected at seven eighths of it, once their user has taken another 1/128.',
   },
+  'millrace.producers.max': {
+    type: 'INT',
+    default: '2000000',
+    min: 100,
+    documentation:
+      'The number of idempotent and transactional producers that the node remembers. A producer counts once in each partition that it writes to. Beyond it, the user with the most loses those that have been idle for longest. The default is lower on a machine with little memory.',
+  },
   'millrace.share.partition.open.records.max': {
     type: 'INT',
     default: '4000000',

@@ -16,6 +16,8 @@ export const POSTPONED = -200
 export const SEQUENCE_DUPLICATE = -201
 /** The batch's condition does not hold. The producer gets OFFSET_OUT_OF_RANGE, with the log's end. */
 export const CONFLICT = -202
+/** The batch may be a retry of a producer that the log has forgotten. */
+export const PRODUCER_FORGOTTEN = -203
 
 /** The codes by which policies refuse a batch begin here, and go down. */
 export const REFUSALS = -1000

@@ -34,6 +34,11 @@ export const COUNTER_NAMES = [
   'appendedBytes',
   'misplacedBatches',
   'relayedBatches',
+  /** A gauge: the producers that the shard's partitions remember. */
+  'producers',
+  /** The producers that were forgotten at a limit, and the batches that were refused as possible retries of theirs. */
+  'forgottenProducers',
+  'forgottenProducerBatches',
   'fetchedMemoryBytes',
   'fetchedFileBytes',
   /** The traffic of throttled replicas. */

@@ -11,6 +11,7 @@
 import { LIMITS } from '../../base/config/limits.ts'
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
+import { ANONYMOUS } from '../../base/model/caller.ts'
 import { IDEMPOTENT_PRODUCE, PLAIN_PRODUCE } from '../../base/model/connection-use.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { RELAY_EPOCH } from '../../base/model/producer-ids.ts'
@@ -33,6 +34,7 @@ import type { BrokersImage } from '../../cluster/metadata/brokers.ts'
 import { type PartitionImage, partitionOf } from '../../cluster/metadata/topics.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
+import { NO_OWNER, ownerOf } from '../../storage/log/producers/producer-shares.ts'
 import type { PartitionRoute, Routes, TopicRoute } from '../../storage/shard-storage/routes.ts'
 import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
@@ -40,6 +42,8 @@ import { setCurrentLeader } from './current-leader.ts'
 import type { Gate } from './gate.ts'
 import {
   errorOnWire,
+  FORGOTTEN_PRODUCER,
+  FORGOTTEN_PRODUCER_MESSAGE,
   isRecordError,
   isRefusal,
   type RecordError,
@@ -150,6 +154,9 @@ export class ProduceCall extends Call {
   acks = 0
   timeoutMs = 0
   transactionalId: string | null = null
+  /** It is the owner of `#principal`, and is computed again only when the call serves another user. */
+  producerOwner = NO_OWNER
+  #principal = ANONYMOUS
 
   constructor(pool: CallPool<ProduceCall>, gate: Gate, messages = new ProduceMessages()) {
     super()
@@ -176,6 +183,10 @@ export class ProduceCall extends Call {
     this.acks = request.acks
     this.timeoutMs = request.timeoutMs
     this.transactionalId = request.transactionalId
+    if (this.caller!.principal !== this.#principal) {
+      this.#principal = this.caller!.principal
+      this.producerOwner = ownerOf(this.#principal)
+    }
     this.#rowCount = 0
     this.#partitionCount = 0
     this.#recordErrors = 0
@@ -363,6 +374,7 @@ export class ProduceCall extends Call {
   }
 
   #explain(row: PartitionRow, error: number): void {
+    if (error === FORGOTTEN_PRODUCER) row.errorMessage = FORGOTTEN_PRODUCER_MESSAGE
     if (error !== ErrorCode.PolicyViolation && !isRefusal(error)) return
     if (error === TOO_MANY_SEGMENTS) row.errorMessage = TOO_MANY_SEGMENTS_MESSAGE
     const clientSoftware = this.owner?.clientSoftware ?? ''

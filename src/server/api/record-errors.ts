@@ -49,6 +49,11 @@ export const TOO_MANY_SEGMENTS_MESSAGE =
   `The partition has reached the limit of ${LIMITS.partitionSegmentsMax} segments. Raise segment.bytes, segment.ms or ` +
   "segment.index.bytes of the topic, whichever ends its segments, or shorten the topic's retention."
 
+export const FORGOTTEN_PRODUCER = refusal(ErrorCode.InvalidProducerIdMapping, 0)
+export const FORGOTTEN_PRODUCER_MESSAGE =
+  'The partition has forgotten producers to stay within its limits, and may have this batch already. ' +
+  'Create a new producer. The operator can raise millrace.producers.max.'
+
 const MESSAGES: Readonly<Record<number, string>> = {
   [RECORDS_WITHOUT_KEY]: 'The topic is compacted, and records of the batch have no key.',
   [RECORDS_WITH_INVALID_TIMESTAMP]: 'The batch has records with an invalid timestamp.',

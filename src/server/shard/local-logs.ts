@@ -34,6 +34,7 @@ import { type LastCheckpoint, Storage } from '../../storage/shard-storage/storag
 import type { UnknownPartition } from '../../storage/shard-storage/unknown-partition.ts'
 import { LogStarts } from '../../storage/upkeep/log-starts.ts'
 import { BY_NAME_VERSION, type ShareStartOf } from '../../storage/upkeep/retention-holds.ts'
+import { ShardProducers } from '../../storage/upkeep/shard-producers.ts'
 import { Upkeep, type UpkeepOptions } from '../../storage/upkeep/upkeep.ts'
 import { ClusterGroups } from './coordinators/cluster-groups.ts'
 import { FollowerAppends } from './replica/follower-appends.ts'
@@ -60,6 +61,7 @@ export class LocalLogs {
   readonly directory: ShardDirectory
   readonly storage: Storage
   readonly manager: LogManager
+  readonly producers: ShardProducers
   readonly moves: LogMoves
   readonly starts: LogStarts
   readonly upkeep: Upkeep
@@ -115,6 +117,12 @@ export class LocalLogs {
     const { files, drainer, directWrites, directories, entries, rows, fileChanges, batches, sleeping } = this.storage
     for (const each of all?.displaced ?? []) directories.addDisplaced(each)
     this.rolls = { wallMs: clock.wallMs(), chance: () => random.uint32() / 2 ** 32 }
+    this.producers = new ShardProducers({
+      ...core,
+      producersMax: settings['millrace.producers.max'],
+      logs: () => this.manager.logs,
+      limitProducers: shard.limitProducers,
+    })
     this.manager = new LogManager({
       ...core,
       directories,
@@ -125,6 +133,7 @@ export class LocalLogs {
       rolls: this.rolls,
       rows,
       sleeping,
+      producerTally: this.producers,
       storeLogStarts: shard.storeLogStarts,
       storeCleanOffsets: shard.storeCleanOffsets,
       onLeaving: (log) => this.upkeep.leave(log),

@@ -87,6 +87,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   onFetchFailure?: (leaderId: number, error: string | null) => void
   /** Takes a producer id from the control thread's pool, or resolves to -1 if none is available now. Never rejects. */
   takeProducerId?: () => Promise<number>
+  /** Has all shards forget the producers beyond the node's limit. Never rejects. If omitted, there is no such limit. */
+  limitProducers?: () => Promise<void>
   /** Resolves once the topic is in the image, or could not be created. Never rejects. If omitted, none is created. */
   createInternalTopic?: (name: string) => Promise<unknown>
   /** Creates a topic that takes dead letters, and resolves to the error. If omitted, none is created. */

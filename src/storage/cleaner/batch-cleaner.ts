@@ -51,26 +51,20 @@ import {
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
 import { Writer } from '../../base/wire/writer.ts'
 import type { RecordFilter } from '../log/key-drop.ts'
+import type { ProducerState } from '../log/producers/producer-state.ts'
 import type { TombstoneHold } from '../log/retention-hold.ts'
 import type { OffsetMap } from './offset-map.ts'
 import type { Sifter } from './sifter.ts'
 import type { AbortedTransactions } from './transactions.ts'
 
 /** The last record of an active producer. */
-export interface ProducerLastRecord {
-  readonly producerId: number
-  readonly epoch: number
-  /** The offset of its last record; -1 if a marker with a new epoch has come since. */
-  readonly lastOffset: number
-}
-
 export interface CleaningRules {
   readonly map: Pick<OffsetMap, 'get'>
   /** The offset map covers the log up to this offset. */
   readonly mappedEndOffset: number
   /** The end of the cleanable range. */
   readonly endOffset: number
-  readonly producers: ReadonlyMap<number, ProducerLastRecord>
+  readonly producers: Pick<ProducerState, 'lastRecordOf'> | null
   readonly aborted: Pick<AbortedTransactions, 'has'>
   /** The wall-clock time. */
   readonly timeMs: number
@@ -183,7 +177,7 @@ export class BatchCleaner {
   #mustRetain(view: DataView, at: number): boolean {
     const lastOffset = batchLastOffset(view, at)
     if (lastOffset + 1 === this.#rules.endOffset) return true
-    const last = this.#rules.producers.get(batchProducerId(view, at))
+    const last = this.#rules.producers?.lastRecordOf(batchProducerId(view, at))
     if (last === undefined) return false
     if (last.lastOffset >= 0) return last.lastOffset === lastOffset
     return batchIsControl(view, at) && batchProducerEpoch(view, at) === last.epoch

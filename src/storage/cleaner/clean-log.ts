@@ -23,6 +23,7 @@ import {
 } from '../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
 import { withoutMovedKeys } from '../log/key-drop.ts'
+import { ProducerState } from '../log/producers/producer-state.ts'
 import { readWholeBatches } from '../log/read/whole-batches.ts'
 import { TombstoneHold, type TombstoneReport } from '../log/retention-hold.ts'
 import { segmentPath } from '../log/segment/segment.ts'
@@ -124,7 +125,7 @@ class CleaningPass {
       map: this.#map,
       mappedEndOffset,
       endOffset,
-      producers: new Map(producers.map((producer) => [producer.producerId, producer])),
+      producers: producers && new ProducerState(producers),
       aborted: this.#aborted,
       timeMs,
       deleteRetentionMs,

@@ -2,8 +2,8 @@
 
 import type { LogIdentity } from '../log/identity.ts'
 import type { MovedKeys } from '../log/key-drop.ts'
+import type { ProducersCopy } from '../log/producers/producer-state.ts'
 import { NOTHING_HELD, type TombstoneLimits } from '../log/retention-hold.ts'
-import type { ProducerLastRecord } from './batch-cleaner.ts'
 import type { Cleanable } from './cleanable.ts'
 import type { SegmentLimits } from './segment-groups.ts'
 import type { SegmentChange } from './segment-swap.ts'
@@ -16,7 +16,7 @@ export interface CleaningJob extends SegmentLimits {
   readonly dirtyOffset: number
   /** The base offset of the first uncleanable segment. */
   readonly endOffset: number
-  readonly producers: readonly ProducerLastRecord[]
+  readonly producers: ProducersCopy | null
   /** The wall-clock time. */
   readonly timeMs: number
   /** It is null while no tombstone or marker may begin to expire. */
@@ -55,7 +55,7 @@ export function cleaningJob(
     segments: segments.map(({ baseOffset, drainedBytes }) => ({ baseOffset, bytes: drainedBytes })),
     dirtyOffset,
     endOffset,
-    producers: producers === null ? [] : [...producers.lastOffsets()],
+    producers: producers?.copy() ?? null,
     timeMs,
     deleteRetentionMs: config.keepsTombstones ? null : deleteRetentionMs + doubtMs,
     keepsTombstones,

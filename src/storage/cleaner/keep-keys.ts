@@ -29,7 +29,7 @@ export function withKeysOf({ batches, hash, partitionCount, partition }: KeepKey
     map: { get: () => -1 },
     mappedEndOffset: 0,
     endOffset: 0,
-    producers: new Map(),
+    producers: null,
     aborted: { has: () => false },
     timeMs: 0,
     deleteRetentionMs: null,

@@ -14,9 +14,9 @@
 //    44  u32  run epoch                               64  i64    first timestamp
 //    48  u32  shard                                   72  i64    largest timestamp
 //    52  u32  shards: see shard-count.ts              80  u32  leader epochs:  i32 epoch, i64 start offset
-//    56  u32  rows                                    84  u32  producers:      i64 id, i32 epoch, u32 batches,
-//    60  u32  removed partitions: topic id,                    i64 last timestamp, then for each batch
-//             i32 partition                                    i32 base, i32 last sequence, i64 offset, i64 timestamp
+//    56  u32  rows                                    84  u32  entries of producers: see
+//    60  u32  removed partitions: topic id,                    storage/log/producers/stored-producers.ts
+//             i32 partition
 //    64  u64  first sequence not yet fsynced          88  u32  flags
 //
 //   flags    1  recovery scans the segments from the drained offset on
@@ -39,14 +39,16 @@
 // downgrade stays possible. Before them come the fingerprints, with -1 as the epoch and a negative offset: -1 for an
 // unknown one, and else -2 minus the unsigned CRC. Release 0.4.0 takes those for empty segments, and ignores them.
 //
-//   transactions: u32 producers, u32 segments that have a .txnindex, then for each producer i64 id, i32 epoch, i32
-//   coordinator epoch, i64 first offset of its open transaction, i64 timestamp, and for each segment i64 base offset
+//   transactions: u32 producers, u32 segments that have a .txnindex, the producers as `StoredTransactions`, and for
+//   each segment i64 base offset
 //
 // The row of an idle partition takes 104 bytes. The reader trusts nothing: an incomplete part counts as absent, and a
 // complete part that cannot be decoded is an error.
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import { getInt64Little, setInt64Little } from '../../base/lib/int64.ts'
 import { uuidFromBytes, uuidToWords, ZERO_UUID } from '../../base/model/uuid.ts'
+import { storedProducersAt } from '../log/producers/stored-producers.ts'
+import { STORED_TRANSACTION_BYTES } from '../log/producers/transactions.ts'
 import { damageBytes, decodeDamage, encodeDamage } from './checkpoint-damage.ts'
 import type { PartitionCheckpoint } from './checkpoint-row.ts'
 
@@ -74,10 +76,7 @@ const KEPT_LENGTH_BYTES = 4
 /** The offset of the batches in a row that has nothing else. */
 const BARE_BYTES = ROW_BYTES + KEPT_LENGTH_BYTES
 const EPOCH_BYTES = 12
-const PRODUCER_BYTES = 24
-const PRODUCER_BATCH_BYTES = 24
 const TRANSACTIONS_BYTES = 8
-const TRANSACTIONAL_PRODUCER_BYTES = 32
 const ABORTED_SEGMENT_BYTES = 8
 export const REMOVED_BYTES = 20
 
@@ -153,8 +152,7 @@ export function versionFor({ damage, isTiered, isSparse }: PartitionCheckpoint):
 }
 
 export function rowBytes(row: PartitionCheckpoint): number {
-  let bytes = ROW_BYTES + epochEntriesOf(row) * EPOCH_BYTES + row.producers.length * PRODUCER_BYTES
-  for (const { batches } of row.producers) bytes += batches.length * PRODUCER_BATCH_BYTES
+  let bytes = ROW_BYTES + epochEntriesOf(row) * EPOCH_BYTES + (row.producers?.bytes.length ?? 0)
   if (row.transactions !== undefined) bytes += transactionsBytes(row.transactions)
   if (row.damage !== undefined) bytes += damageBytes(row.damage)
   if (row.kept !== undefined) bytes += KEPT_LENGTH_BYTES + row.kept.length
@@ -178,7 +176,7 @@ export function encodeRow(view: DataView, start: number, row: PartitionCheckpoin
   setInt64Little(view, start + 64, row.segmentFirstTimestamp)
   setInt64Little(view, start + 72, row.segmentLargestTimestamp)
   view.setUint32(start + 80, epochEntriesOf(row), true)
-  view.setUint32(start + 84, row.producers.length, true)
+  view.setUint32(start + 84, row.producers?.entryCount ?? 0, true)
   const transactionsFlag = row.transactions === undefined ? 0 : FLAG_TRANSACTIONS
   const followsFlag = row.followsTransactions ? FLAG_FOLLOWS_TRANSACTIONS : 0
   const contentFlags = (row.kept === undefined ? 0 : FLAG_KEPT) | transactionsFlag | followsFlag
@@ -208,50 +206,29 @@ export function encodeRow(view: DataView, start: number, row: PartitionCheckpoin
     setInt64Little(view, at + 4, startOffset)
     at += EPOCH_BYTES
   }
-  for (const { producerId, epoch, lastTimestamp, batches } of row.producers) {
-    setInt64Little(view, at, producerId)
-    view.setInt32(at + 8, epoch, true)
-    view.setUint32(at + 12, batches.length, true)
-    setInt64Little(view, at + 16, lastTimestamp)
-    at += PRODUCER_BYTES
-    for (const { baseSequence, lastSequence, baseOffset, maxTimestamp } of batches) {
-      view.setInt32(at, baseSequence, true)
-      view.setInt32(at + 4, lastSequence, true)
-      setInt64Little(view, at + 8, baseOffset)
-      setInt64Little(view, at + 16, maxTimestamp)
-      at += PRODUCER_BATCH_BYTES
-    }
-  }
+  if (row.producers !== undefined) at = encodeBytes(view, at, row.producers.bytes)
   if (row.transactions !== undefined) at = encodeTransactions(view, at, row.transactions)
   if (row.damage !== undefined) at = encodeDamage(view, at, row.damage)
   if (row.kept === undefined) return at
   view.setUint32(at, row.kept.length, true)
-  new Uint8Array(view.buffer, view.byteOffset + at + KEPT_LENGTH_BYTES, row.kept.length).set(row.kept)
-  return at + KEPT_LENGTH_BYTES + row.kept.length
+  return encodeBytes(view, at + KEPT_LENGTH_BYTES, row.kept)
+}
+
+function encodeBytes(view: DataView, at: number, bytes: Uint8Array): number {
+  new Uint8Array(view.buffer, view.byteOffset + at, bytes.length).set(bytes)
+  return at + bytes.length
 }
 
 type RowTransactions = NonNullable<PartitionCheckpoint['transactions']>
 
 function transactionsBytes({ producers, abortedSegments }: RowTransactions): number {
-  return (
-    TRANSACTIONS_BYTES +
-    producers.length * TRANSACTIONAL_PRODUCER_BYTES +
-    abortedSegments.length * ABORTED_SEGMENT_BYTES
-  )
+  return TRANSACTIONS_BYTES + producers.length + abortedSegments.length * ABORTED_SEGMENT_BYTES
 }
 
 function encodeTransactions(view: DataView, start: number, { producers, abortedSegments }: RowTransactions): number {
-  view.setUint32(start, producers.length, true)
+  view.setUint32(start, producers.length / STORED_TRANSACTION_BYTES, true)
   view.setUint32(start + 4, abortedSegments.length, true)
-  let at = start + TRANSACTIONS_BYTES
-  for (const { producerId, epoch, coordinatorEpoch, firstOffset, timestampMs } of producers) {
-    setInt64Little(view, at, producerId)
-    view.setInt32(at + 8, epoch, true)
-    view.setInt32(at + 12, coordinatorEpoch, true)
-    setInt64Little(view, at + 16, firstOffset)
-    setInt64Little(view, at + 24, timestampMs)
-    at += TRANSACTIONAL_PRODUCER_BYTES
-  }
+  let at = encodeBytes(view, start + TRANSACTIONS_BYTES, producers)
   for (const baseOffset of abortedSegments) {
     setInt64Little(view, at, baseOffset)
     at += ABORTED_SEGMENT_BYTES
@@ -262,21 +239,12 @@ function encodeTransactions(view: DataView, start: number, { producers, abortedS
 /** Returns null if the transaction state does not end before `end`. */
 function decodeTransactions(view: DataView, start: number, end: number): RowTransactions | null {
   if (start + TRANSACTIONS_BYTES > end) return null
-  const producerCount = view.getUint32(start, true)
+  const producerBytes = view.getUint32(start, true) * STORED_TRANSACTION_BYTES
   const segmentCount = view.getUint32(start + 4, true)
   let at = start + TRANSACTIONS_BYTES
-  if (at + producerCount * TRANSACTIONAL_PRODUCER_BYTES + segmentCount * ABORTED_SEGMENT_BYTES > end) return null
-  const producers = Array.from({ length: producerCount }, (_, i) => {
-    const each = at + i * TRANSACTIONAL_PRODUCER_BYTES
-    return {
-      producerId: getInt64Little(view, each),
-      epoch: view.getInt32(each + 8, true),
-      coordinatorEpoch: view.getInt32(each + 12, true),
-      firstOffset: getInt64Little(view, each + 16),
-      timestampMs: getInt64Little(view, each + 24),
-    }
-  })
-  at += producerCount * TRANSACTIONAL_PRODUCER_BYTES
+  if (at + producerBytes + segmentCount * ABORTED_SEGMENT_BYTES > end) return null
+  const producers = new Uint8Array(view.buffer, view.byteOffset + at, producerBytes)
+  at += producerBytes
   const abortedSegments = Array.from({ length: segmentCount }, (_, i) =>
     getInt64Little(view, at + i * ABORTED_SEGMENT_BYTES),
   )
@@ -368,10 +336,10 @@ function isSameTopic(view: DataView, one: number, other: number): boolean {
 function decodeRow(view: DataView, start: number, topicId: string, partition: number): PartitionCheckpoint | null {
   const end = start + view.getUint32(start + 20, true)
   const epochs = view.getUint32(start + 80, true)
-  const producers = view.getUint32(start + 84, true)
+  const producerEntries = view.getUint32(start + 84, true)
   const flags = view.getUint32(start + 88, true)
   let at = start + ROW_BYTES
-  if (end > view.byteLength || at + epochs * EPOCH_BYTES + producers * PRODUCER_BYTES > end) return null
+  if (end > view.byteLength || at + epochs * EPOCH_BYTES > end) return null
   const row: PartitionCheckpoint = {
     topicId,
     partition,
@@ -384,7 +352,6 @@ function decodeRow(view: DataView, start: number, topicId: string, partition: nu
     segmentFirstTimestamp: getInt64Little(view, start + 64),
     segmentLargestTimestamp: getInt64Little(view, start + 72),
     leaderEpochs: [],
-    producers: [],
   }
   if (flags >>> MOVE_COUNT_SHIFT !== 0) row.moveCount = flags >>> MOVE_COUNT_SHIFT
   if ((flags & FLAG_WALKED) !== 0) row.isWalked = true
@@ -406,27 +373,11 @@ function decodeRow(view: DataView, start: number, topicId: string, partition: nu
     }
     at += EPOCH_BYTES
   }
-  for (let i = 0; i < producers; i++) {
-    if (at + PRODUCER_BYTES > end) return null
-    const batches = view.getUint32(at + 12, true)
-    const producer: PartitionCheckpoint['producers'][number] = {
-      producerId: getInt64Little(view, at),
-      epoch: view.getInt32(at + 8, true),
-      lastTimestamp: getInt64Little(view, at + 16),
-      batches: [],
-    }
-    at += PRODUCER_BYTES
-    if (at + batches * PRODUCER_BATCH_BYTES > end) return null
-    for (let each = 0; each < batches; each++) {
-      producer.batches.push({
-        baseSequence: view.getInt32(at, true),
-        lastSequence: view.getInt32(at + 4, true),
-        baseOffset: getInt64Little(view, at + 8),
-        maxTimestamp: getInt64Little(view, at + 16),
-      })
-      at += PRODUCER_BATCH_BYTES
-    }
-    row.producers.push(producer)
+  if (producerEntries > 0) {
+    const producers = storedProducersAt(view, at, end, producerEntries)
+    if (producers === null) return null
+    row.producers = producers
+    at += producers.bytes.length
   }
   if ((flags & FLAG_TRANSACTIONS) !== 0) {
     const transactions = decodeTransactions(view, at, end)

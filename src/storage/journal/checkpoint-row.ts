@@ -1,8 +1,8 @@
 // A partition's row in a checkpoint. checkpoint-part.ts encodes it.
 import { MOVE_COUNTS } from '../log/checkpoint-marks.ts'
 import type { StoredDamage } from '../log/damage.ts'
-import type { ProducerBatch } from '../log/producers/producer-state.ts'
-import type { TransactionalProducer } from '../log/producers/transactions.ts'
+import type { StoredProducers } from '../log/producers/stored-producers.ts'
+import type { StoredTransactions } from '../log/producers/transactions.ts'
 
 /** No segment is so short, so this says that a segment has records, and that its size is unknown. */
 export const UNKNOWN_SIZE = 1
@@ -45,11 +45,11 @@ export interface PartitionCheckpoint {
   /** The fingerprints of the sealed segments, and then that of the one at `segmentBaseOffset`: see `Segment`. */
   fingerprints?: (number | null)[]
   damage?: StoredDamage
-  producers: { producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }[]
+  producers?: StoredProducers
   /** The release that wrote the row tracks transactions. Earlier ones did not, so their rows say nothing about them. */
   followsTransactions?: boolean
   /** The transaction state at the drained offset. Only a log that had transactions has it. */
-  transactions?: { producers: readonly TransactionalProducer[]; abortedSegments: readonly number[] }
+  transactions?: { producers: StoredTransactions; abortedSegments: readonly number[] }
   /**
    * The row was taken while a truncation had left the transaction state wrong, so recovery rebuilds it from the
    * batches.

@@ -22,11 +22,12 @@ import type { LogIdentity } from './identity.ts'
 import { LogGaps } from './log-gaps.ts'
 import { type LogPolicy, NO_POLICIES } from './log-policy.ts'
 import { FirstBatches } from './producers/first-batches.ts'
-import { ProducerState, SEQUENCE_OK } from './producers/producer-state.ts'
+import type { ProducerCaps } from './producers/producer-shares.ts'
+import { ProducerState, type ProducerTally, SEQUENCE_OK } from './producers/producer-state.ts'
 import { Transactions } from './producers/transactions.ts'
 import type { RecoveredLog } from './recovered-log.ts'
 import { RetentionHold } from './retention-hold.ts'
-import { snapshotOf, stateOf } from './segment/producer-snapshot.ts'
+import { snapshotOf, stateOfSeed } from './segment/producer-snapshot.ts'
 import { mustRoll } from './segment/rolling.ts'
 import { SEGMENT_GAP_MAX, type Segment } from './segment/segment.ts'
 import { type RollSource, SegmentList } from './segment/segment-list.ts'
@@ -56,6 +57,7 @@ export class PartitionLog extends LogGaps {
   readonly leaderEpochs: LeaderEpochs
   /** Null until an idempotent producer writes. */
   producers: ProducerState | null
+  #tally: ProducerTally | null = null
   /** It is null unless the log was empty when it was opened. */
   readonly #firstBatches: FirstBatches | null
   /** Null until there is a transaction. */
@@ -173,7 +175,7 @@ export class PartitionLog extends LogGaps {
 
   // --- appending ----------------------------------------------------------------------------------------------------
 
-  /** Returns SEQUENCE_OK, SEQUENCE_DUPLICATE (see `producers`), or the error code that rejects the batch. */
+  /** Returns what `ProducerState.check` does, or another error code that rejects the batch. */
   checkSequence(
     producerId: number,
     epoch: number,
@@ -186,7 +188,7 @@ export class PartitionLog extends LogGaps {
     if (baseSequence > 0 && !isTransactional && this.#awaitsFirstBatchOf(producerId))
       return ErrorCode.NotLeaderOrFollower
     if (this.producers === null) return SEQUENCE_OK
-    const verdict = this.producers.check(producerId, epoch, baseSequence, recordCount)
+    const verdict = this.producers.check(producerId, epoch, baseSequence, recordCount, isTransactional)
     // A producer with an open transaction may not write records outside it.
     if (!isTransactional && verdict === SEQUENCE_OK && this.transactions?.isOpen(producerId)) {
       return ErrorCode.InvalidTxnState
@@ -265,7 +267,7 @@ export class PartitionLog extends LogGaps {
   forgetProducers(): ProducerState | null {
     const { producers } = this
     this.beforeRowChange()
-    this.producers = null
+    this.#setProducers(null)
     this.transactions?.forgetEnded()
     return producers
   }
@@ -273,10 +275,30 @@ export class PartitionLog extends LogGaps {
   /** Returns the log's producer state, which is created for the first idempotent producer. */
   trackProducers(): ProducerState {
     if (this.producers === null) {
-      this.producers = new ProducerState()
+      this.#setProducers(new ProducerState())
       this.#firstBatches?.onProducer(this.#rolls.wallMs)
-    }
-    return this.producers
+    } else if (this.producers.isOverfull(this.transactions)) this.#makeRoomForProducers()
+    return this.producers!
+  }
+
+  #makeRoomForProducers(): void {
+    this.producers!.makeRoom(this.transactions, () => this.beforeRowChange())
+  }
+
+  forgetIdleProducers(caps: ProducerCaps): void {
+    this.producers?.forget(caps, this.transactions, () => this.beforeRowChange())
+  }
+
+  /** The log's producers count in this tally until it is closed. */
+  countProducersIn(tally: ProducerTally | null): void {
+    this.#tally = tally
+    this.producers?.countIn(tally)
+  }
+
+  #setProducers(producers: ProducerState | null): void {
+    this.producers?.countIn(null)
+    this.producers = producers
+    producers?.countIn(this.#tally)
   }
 
   /** Updates the transactions with the transactional batch that was just appended. */
@@ -476,7 +498,7 @@ export class PartitionLog extends LogGaps {
     this.endAt(offset)
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(offset)
-    this.producers = producers
+    this.#setProducers(producers)
     this.#onTruncated(offset)
     this.transactions?.truncateFrom(offset)
     this.waits.wakeReaders()
@@ -519,7 +541,7 @@ export class PartitionLog extends LogGaps {
     const seed = this.seedAt(offset)
     this.leaderEpochs.truncateFrom(seed === null && this.logStartOffset < offset ? offset : 0)
     for (const [epoch, startOffset] of seed?.epochs ?? []) this.leaderEpochs.assign(epoch, startOffset)
-    this.producers = seed && stateOf(seed.producers, this.#rolls.wallMs)
+    this.#setProducers(seed && stateOfSeed(seed, this.#rolls.wallMs))
     this.#onTruncated(0)
     // A log that had transactions keeps an empty state, so that its checkpoint row tells stale `.txnindex` files from
     // valid ones.
@@ -547,6 +569,7 @@ export class PartitionLog extends LogGaps {
     if (this.isClosed) return
     this.beforeRowChange()
     this.closedError = error
+    this.countProducersIn(null)
     this.#list.close()
     this.waits.dismissProducers(error)
     this.waits.wakeReaders()

@@ -8,7 +8,7 @@ import type { Disk } from '../../base/lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../base/lib/files.ts'
 import { ifUnreadable } from '../../base/lib/unreadable.ts'
 import type { OffsetRange } from '../../base/model/damage.ts'
-import type { SnapshotProducer } from './producers/producer-state.ts'
+import type { ProducerSeed } from './producers/producer-state.ts'
 import type { Segment } from './segment/segment.ts'
 
 export const TIER_FILE = 'millrace.tier'
@@ -36,11 +36,7 @@ export interface StoredTier {
   /** No evicted record is newer, so retention can go on while the store is down. */
   readonly newestMs: number
   /** A log that is truncated fully to this offset begins with this state. */
-  readonly seed: {
-    readonly offset: number
-    readonly epochs: EpochStarts
-    readonly producers: readonly SnapshotProducer[]
-  } | null
+  readonly seed: (ProducerSeed & { readonly offset: number; readonly epochs: EpochStarts }) | null
 }
 
 export class TierState {

@@ -28,6 +28,7 @@ import type { LogIdentity } from '../log/identity.ts'
 import { type LogPolicy, NO_POLICIES } from '../log/log-policy.ts'
 import type { LogSummary } from '../log/log-summary.ts'
 import { PartitionLog } from '../log/partition-log.ts'
+import type { ProducerTally } from '../log/producers/producer-state.ts'
 import type { RecoveredLog } from '../log/recovered-log.ts'
 import { removeSegmentFiles, type SegmentFiles } from '../log/segment/segment-files.ts'
 import type { RollSource } from '../log/segment/segment-list.ts'
@@ -65,6 +66,8 @@ export interface LogManagerOptions extends ReplicaRolesOptions {
   rolls: RollSource
   rows: RowChanges
   sleeping: SleepingLogs
+  /** It counts the producers of the open logs. */
+  producerTally: ProducerTally
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
   /** Called when a log is closed for deletion. Resolves when others have released its files. */
@@ -340,6 +343,7 @@ export class LogManager implements ImageListener {
     route.log = log
     this.#logs.add(log)
     this.#classify(log)
+    log.countProducersIn(this.#options.producerTally)
     sleeping.wake(route, log)
     if (log.damage !== null) this.#options.onDamaged(log)
     if (this.#isLost || route.placement === 'offline') log.close(ErrorCode.KafkaStorageError)

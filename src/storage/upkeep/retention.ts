@@ -169,9 +169,7 @@ export class Retention {
     const beforeMs = timeMs - this.#options.producerExpirationMs()
     transactions?.expire(beforeMs)
     formerProducersOf(log)?.expire(beforeMs)
-    if (!producers?.hasExpired(beforeMs, transactions)) return
-    log.beforeRowChange()
-    producers.expire(beforeMs, transactions)
+    producers?.expire(beforeMs, transactions, () => log.beforeRowChange())
   }
 
   async #delete(logs: readonly PartitionLog[], nowMs: number, timeMs: number): Promise<void> {

@@ -11,11 +11,11 @@ import {
   LOG_APPEND_TIME,
   TRANSACTIONAL,
 } from '../../../src/base/wire/record-batch.ts'
-import type { ProducerLastRecord } from '../../../src/storage/cleaner/batch-cleaner.ts'
 import { type CleaningReport, cleanLog } from '../../../src/storage/cleaner/clean-log.ts'
 import type { CleaningJob } from '../../../src/storage/cleaner/cleaning-job.ts'
 import { KEY_BYTES, OffsetMap } from '../../../src/storage/cleaner/offset-map.ts'
 import { cleanedPath } from '../../../src/storage/cleaner/segment-swap.ts'
+import { ProducerState, type ProducersCopy } from '../../../src/storage/log/producers/producer-state.ts'
 import { NOTHING_HELD } from '../../../src/storage/log/retention-hold.ts'
 import { segmentPath } from '../../../src/storage/log/segment/segment.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
@@ -33,7 +33,7 @@ const START_MS = 1_700_000_100_000
 interface Log {
   readonly segments: readonly { readonly baseOffset: number; readonly bytes: Uint8Array }[]
   readonly endOffset: number
-  readonly producers: readonly ProducerLastRecord[]
+  readonly producers: ProducersCopy | null
 }
 
 type Rules = Partial<CleaningJob> & { readonly mapKeys?: number; readonly bufferBytes?: number }
@@ -106,7 +106,7 @@ async function cleanBothWays(what: string, log: Log, rules: Rules = {}): Promise
 }
 
 function logOf(bytes: Uint8Array, endOffset: number): Log {
-  return { segments: [{ baseOffset: 0, bytes }], endOffset, producers: [] }
+  return { segments: [{ baseOffset: 0, bytes }], endOffset, producers: null }
 }
 
 function bodyOf(records: readonly BatchRecord[], codec: number): Uint8Array {
@@ -133,7 +133,7 @@ function randomRecords(random: Random, count: number, keys: number): BatchRecord
 function randomLog(random: Random): Log {
   const keys = random.oneOf([5, 60, 1000])
   const hasTransactions = random.chance(2)
-  const producers = new Map<number, ProducerLastRecord>()
+  const producers = new ProducerState()
   let offset = random.oneOf([0, 2 ** 40])
   const nextBatch = (): Uint8Array => {
     const producerId = random.below(4) - 1
@@ -159,8 +159,9 @@ function randomLog(random: Random): Log {
       producerEpoch: 0,
       lastOffsetDelta,
     }
-    if (producerId >= 0)
-      producers.set(producerId, { producerId, epoch: 0, lastOffset: isMarker ? -1 : offset + lastOffsetDelta })
+    if (producerId >= 0) producers.record(producerId, isMarker ? -1 : 0, 0, lastOffsetDelta + 1, offset, 0, 0)
+    // A marker with a new epoch leaves its producer without a batch.
+    if (isMarker) producers.recordMarker(producerId, 0, 0)
     offset += lastOffsetDelta + 1
     return encodeBatch({ ...fields, recordCount: records.length }, bodyOf(records, codec))
   }
@@ -168,7 +169,7 @@ function randomLog(random: Random): Log {
     baseOffset: offset,
     bytes: Buffer.concat(Array.from({ length: 1 + random.below(30) }, nextBatch)),
   }))
-  return { segments, endOffset: offset, producers: [...producers.values()] }
+  return { segments, endOffset: offset, producers: producers.copy() }
 }
 
 test(`passes over random logs leave the same bytes and reports (seed ${SEED})`, async () => {

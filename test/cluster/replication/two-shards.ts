@@ -86,6 +86,7 @@ export class TwoShards {
           thread,
           {
             verifyJwt: unused,
+            limitProducers: unused,
             onSlowBroker: () => undefined,
             onLateFollower: () => undefined,
             onFetchFailure: () => undefined,

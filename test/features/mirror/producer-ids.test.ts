@@ -188,7 +188,7 @@ test('the snapshot that Apache Kafka would load after a promotion has no copied 
   const producersAtStop = async () => {
     await west.broker.stop()
     const path = join(west.broker.directory, 'orders-0', `${'1'.padStart(20, '0')}.snapshot`)
-    return decodeProducerSnapshot(readFileSync(path), path, crc32c).map(({ producerId }) => producerId)
+    return Array.from(decodeProducerSnapshot(readFileSync(path), path, crc32c), ({ producerId }) => producerId)
   }
   await east.create('orders', {})
   await send(east, 'a', 7, 0)

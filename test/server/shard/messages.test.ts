@@ -37,7 +37,7 @@ const GIVEN: Record<string, object> = {
     example: OFFSET_FOR.argument,
     argument: { timestamp: 2 ** 63, currentLeaderEpoch: -1, isolation: 1, timeoutMs: 5 },
   },
-  ProduceMessage: { acks: -1, apiVersion: 13 },
+  ProduceMessage: { acks: -1, apiVersion: 13, producerOwner: 0xffff },
   OwnerResultMessage: { result: { error: 6, offset: 2 ** 53 - 1, timestamp: -1, leaderEpoch: -1 } },
 }
 

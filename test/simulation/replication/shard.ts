@@ -167,6 +167,7 @@ export class Shard {
       fileChanges: { whenIdle: done },
       rolls: { wallMs: 0, chance: () => 0 },
       rows: { changing: nothing },
+      producerTally: { add: nothing, onForgotten: nothing },
       sleeping: { has: () => false, wake: nothing },
       storeLogStarts: done,
       storeCleanOffsets: done,

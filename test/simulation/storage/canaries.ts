@@ -9,11 +9,11 @@ import { Journal } from '../../../src/storage/journal/journal.ts'
 import { CheckpointMarks } from '../../../src/storage/log/checkpoint-marks.ts'
 import { ENTRY_INTENT, ENTRY_LOG_START } from '../../../src/storage/log/entry-kinds.ts'
 import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
-import { ProducerState } from '../../../src/storage/log/producers/producer-state.ts'
+import { restoreProducers, storeProducers } from '../../../src/storage/log/producers/stored-producers.ts'
 import { Transactions } from '../../../src/storage/log/producers/transactions.ts'
 import { indexTurns } from '../../../src/storage/log/segment/index-turns.ts'
 import type { Segment } from '../../../src/storage/log/segment/segment.ts'
-import { RowChanges } from '../../../src/storage/shard-storage/checkpoint/row-changes.ts'
+import { RowChanges, RowSnapshot } from '../../../src/storage/shard-storage/checkpoint/row-changes.ts'
 import { DiskSpace } from '../../../src/storage/shard-storage/disk/disk-space.ts'
 import { DiskWriter } from '../../../src/storage/shard-storage/disk/disk-writer.ts'
 import { Placement } from '../../../src/storage/shard-storage/placement.ts'
@@ -305,7 +305,17 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'producers-forgotten': {
     breaks: FORGETS_PRODUCER,
-    install: () => replaceMethod(ProducerState.prototype, 'asOf', () => () => [].values()),
+    install: () =>
+      replaceMethod(
+        RowSnapshot.prototype,
+        'next',
+        (original: RowSnapshot['next']) =>
+          function (this: RowSnapshot) {
+            const row = original.call(this)
+            delete row?.producers
+            return row
+          },
+      ),
   },
   'log-start-not-journaled': {
     breaks: /what was deleted to \d+ is back/,
@@ -374,14 +384,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         'truncateTo',
         (original: PartitionLog['truncateTo']) =>
           function (this: PartitionLog, ...[offset, segment]: Parameters<PartitionLog['truncateTo']>) {
-            const left = new ProducerState()
-            for (const { producerId, epoch, lastTimestamp, batches } of this.producers?.asOf(offset) ?? []) {
-              left.resume(producerId, epoch, lastTimestamp)
-              for (const { baseSequence, lastSequence, baseOffset, maxTimestamp } of batches) {
-                const count = lastSequence - baseSequence + 1
-                left.record(producerId, epoch, baseSequence, count, baseOffset, maxTimestamp, lastTimestamp)
-              }
-            }
+            const left = this.producers && restoreProducers(storeProducers(this.producers, offset))
             return original.call(this, offset, segment, left)
           },
       ),

@@ -1,10 +1,12 @@
 // What compaction retains of record batches. test/verify/compaction.ts compares the same rules with Apache Kafka.
+
 import { expect, test } from 'vitest'
 import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { BATCH_CRC_FROM, batchCrc, ControlType } from '../../../src/base/wire/record-batch.ts'
 import { BatchCleaner, type CleaningRules } from '../../../src/storage/cleaner/batch-cleaner.ts'
 import { OffsetMap } from '../../../src/storage/cleaner/offset-map.ts'
 import { AbortedTransactions } from '../../../src/storage/cleaner/transactions.ts'
+import { ProducerState } from '../../../src/storage/log/producers/producer-state.ts'
 import { NOTHING_HELD, TombstoneHold } from '../../../src/storage/log/retention-hold.ts'
 import { batch, batchesIn, hash, marker, transactional } from './logs.ts'
 
@@ -18,7 +20,7 @@ function cleaner(lastOffsets: Record<string, number>, rules: Partial<CleaningRul
     map,
     mappedEndOffset: 1000,
     endOffset: 1000,
-    producers: new Map(),
+    producers: null,
     aborted: new AbortedTransactions(),
     timeMs: 10_000,
     deleteRetentionMs: RETENTION_MS,
@@ -100,10 +102,9 @@ test('an expired tombstone or marker is held for groups that have not read it', 
 })
 
 test('the last batch of a producer and the last batch of the range are retained, even when empty', () => {
-  const producers = new Map([
-    [7, { producerId: 7, epoch: 0, lastOffset: 4 }],
-    [8, { producerId: 8, epoch: 3, lastOffset: -1 }],
-  ])
+  const producers = new ProducerState()
+  producers.record(7, 0, 5, 2, 3, 0, 0)
+  producers.recordMarker(8, 3, 0)
   const one = cleaner({ a: 900 }, { producers, endOffset: 21 })
   const idempotent = { producerId: 7, producerEpoch: 0, baseSequence: 5 }
   expect(clean(one, batch(1, ['a=1', 'a=1'], idempotent))).toBe(null)
@@ -150,7 +151,8 @@ test('a marker and a record with the same key do not supersede each other', () =
 })
 
 test('the marker that began the epoch of an active producer is retained as an empty batch', () => {
-  const producers = new Map([[7, { producerId: 7, epoch: 0, lastOffset: -1 }]])
+  const producers = new ProducerState()
+  producers.recordMarker(7, 0, 0)
   const first = cleaner({}, { producers })
     .clean(marker(3, 7, ControlType.Commit))!
     .slice()

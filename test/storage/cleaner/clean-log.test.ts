@@ -38,7 +38,7 @@ async function clean(dirtyOffset: number, transactionalOffset = -1) {
     segments,
     dirtyOffset,
     endOffset: 30,
-    producers: [],
+    producers: null,
     timeMs: 1e12,
     deleteRetentionMs: 0,
     hold: NOTHING_HELD,

@@ -4,9 +4,9 @@ import { describe, expect, test } from 'vitest'
 import type { TopicSettings } from '../../../src/base/config/topic-configs.ts'
 import { cleanable, segmentsToDate } from '../../../src/storage/cleaner/cleanable.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
-import { Transactions } from '../../../src/storage/log/producers/transactions.ts'
 import { TierState } from '../../../src/storage/log/tier-state.ts'
 import { logOf as segmentedLog } from '../log/segmented-log.ts'
+import { openTransactionAt } from '../log/transactional-batches.ts'
 
 /** Offsets from 0 on, ten to a segment of this many bytes; the last one is active. */
 function logOf(sizes: readonly number[], config: Partial<TopicSettings> = {}): PartitionLog {
@@ -72,10 +72,9 @@ test('nothing that the tier lacks is cleanable', () => {
 
 test('the segment in which the oldest open transaction begins is not cleanable', () => {
   const log = logOf([100, 200, 300, 50])
-  const open = { producerId: 1, epoch: 0, coordinatorEpoch: -1, timestampMs: 0 }
-  log.transactions = Transactions.of([{ ...open, firstOffset: 25 }], 40)
+  log.transactions = openTransactionAt(25)
   expect(cleanable(log, NOW_MS)).toMatchObject({ endOffset: 20, dirtyBytes: 300 })
-  log.transactions = Transactions.of([{ ...open, firstOffset: 5 }], 40)
+  log.transactions = openTransactionAt(5)
   expect(cleanable(log, NOW_MS)).toBe(null)
 })
 

@@ -1,10 +1,13 @@
 // A shard's checkpoints on disk: which of them count, bases and deltas, and what is left after a torn write or
 // corruption.
+
 import { beforeEach, describe, expect, test } from 'vitest'
 import { CHECKPOINT_COPIES, checkpointPath, readCheckpoints } from '../../../src/storage/journal/checkpoint.ts'
 import { rowBytes } from '../../../src/storage/journal/checkpoint-part.ts'
 import type { PartitionCheckpoint } from '../../../src/storage/journal/checkpoint-row.ts'
 import { CheckpointWriter, type CheckpointWriterOptions } from '../../../src/storage/journal/checkpoint-writer.ts'
+import { ProducerState } from '../../../src/storage/log/producers/producer-state.ts'
+import { storeProducers } from '../../../src/storage/log/producers/stored-producers.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
 import { crc32c } from '../../cluster/raft/crc32c.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
@@ -47,7 +50,6 @@ function row(partition: number, some: Partial<PartitionCheckpoint> = {}): Partit
     segmentLargestTimestamp: -1,
     segmentLargestTimestampOffset: 0,
     leaderEpochs: [[0, 0]],
-    producers: [],
     ...some,
   }
 }
@@ -216,7 +218,9 @@ describe('deltas', () => {
 })
 
 test('a row is decoded as it was encoded', async () => {
-  const batch = { baseSequence: 2 ** 31 - 1, lastSequence: 3, baseOffset: 2 ** 50, maxTimestamp: -1 }
+  const producers = new ProducerState()
+  for (const offset of [7, 2 ** 50]) producers.record(2 ** 53 - 1, 32767, 2 ** 31 - 1, 5, offset, -1, -1)
+  producers.resume(0, 0, 1)
   const full = row(2 ** 31 - 1, {
     logStartOffset: 2 ** 40,
     drainedOffset: 2 ** 53 - 1,
@@ -230,10 +234,7 @@ test('a row is decoded as it was encoded', async () => {
       [0, 0],
       [2 ** 31 - 1, 2 ** 50],
     ],
-    producers: [
-      { producerId: 2 ** 53 - 1, epoch: 32767, lastTimestamp: -1, batches: [batch, { ...batch, baseOffset: 7 }] },
-      { producerId: 0, epoch: 0, lastTimestamp: 1, batches: [] },
-    ],
+    producers: storeProducers(producers, 2 ** 53 - 1),
   })
   await write(writer(), [row(1), full, row(3)])
   expect((await readOne()).partitions[1]).toEqual(full)

@@ -3,11 +3,7 @@ import { expect, test } from 'vitest'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { ProducerState } from '../../../src/storage/log/producers/producer-state.ts'
 import { Transactions } from '../../../src/storage/log/producers/transactions.ts'
-import {
-  decodeProducerSnapshot,
-  encodeProducerSnapshot,
-  storeProducerSnapshot,
-} from '../../../src/storage/log/segment/producer-snapshot.ts'
+import { decodeProducerSnapshot, storeProducerSnapshot } from '../../../src/storage/log/segment/producer-snapshot.ts'
 import { crc32c } from '../../cluster/raft/crc32c.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import { transactionalBatches } from './transactional-batches.ts'
@@ -26,7 +22,7 @@ test('a snapshot has each producer with its last batch, whose sequence may have 
   await storeProducerSnapshot(disk, logAt(34, producers), crc32c)
   const path = 'data/t-0/00000000000000000034.snapshot'
   const none = { coordinatorEpoch: -1, transactionFirstOffset: -1 }
-  expect(decodeProducerSnapshot(disk.bytesOf(path), path, crc32c)).toEqual([
+  expect([...decodeProducerSnapshot(disk.bytesOf(path), path, crc32c)]).toEqual([
     { producerId: 7, epoch: 2, lastSequence: 7, lastOffset: 22, offsetDelta: 2, timestamp: 1001, ...none },
     { producerId: 2 ** 40, epoch: 0, lastSequence: 1, lastOffset: 33, offsetDelta: 3, timestamp: 1002, ...none },
   ])
@@ -47,24 +43,18 @@ test('a snapshot has an open transaction, and a producer that has written nothin
   producers.recordMarker(2, 0, 5000)
   await storeProducerSnapshot(disk, logAt(3, producers, transactions), crc32c)
   const path = 'data/t-0/00000000000000000003.snapshot'
-  expect(decodeProducerSnapshot(disk.bytesOf(path), path, crc32c)).toMatchObject([
+  expect([...decodeProducerSnapshot(disk.bytesOf(path), path, crc32c)]).toMatchObject([
     { producerId: 1, lastSequence: 0, timestamp: 1000, coordinatorEpoch: -1, transactionFirstOffset: 0 },
     { producerId: 2, lastSequence: -1, timestamp: 1002, coordinatorEpoch: 3, transactionFirstOffset: -1 },
   ])
 })
 
-test('a corrupt snapshot is rejected, whichever byte has changed', () => {
-  const producer = {
-    producerId: 1,
-    epoch: 0,
-    lastSequence: 0,
-    lastOffset: 0,
-    offsetDelta: 0,
-    timestamp: 5,
-    coordinatorEpoch: -1,
-    transactionFirstOffset: -1,
-  }
-  const bytes = encodeProducerSnapshot([producer, producer], crc32c)
+test('a corrupt snapshot is rejected, whichever byte has changed', async () => {
+  const disk = new FakeDisk()
+  const producers = new ProducerState()
+  for (const id of [0, 1]) producers.record(id, 0, 0, 1, id, 5, 0)
+  await storeProducerSnapshot(disk, logAt(2, producers), crc32c)
+  const bytes = Uint8Array.from(disk.bytesOf('data/t-0/00000000000000000002.snapshot'))
   for (let position = 0; position < bytes.length; position++) {
     const damaged = bytes.slice()
     damaged[position]! ^= 0x81

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { SEQUENCE_DUPLICATE } from '../../../src/base/model/append-results.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { ProducerState, SEQUENCE_OK, sequenceAfter } from '../../../src/storage/log/producers/producer-state.ts'
+import { restoreProducers, storeProducers } from '../../../src/storage/log/producers/stored-producers.ts'
 
 const GAP = ErrorCode.OutOfOrderSequenceNumber
 
@@ -78,26 +79,27 @@ test('the state as of an offset leaves out what came later', () => {
   const { append, state } = play()
   for (let i = 0; i < 7; i++) append(i * 3)
   state.record(9, 0, 0, 1, 21, 0, 1000)
-  const [one, ...rest] = [...state.asOf(15)]
+  const stored = restoreProducers(storeProducers(state, 15))
   // Older epochs of that producer stay fenced.
-  expect(rest.map(({ producerId, epoch, batches }) => [producerId, epoch, batches])).toEqual([[9, 0, []]])
-  expect(
-    one!.batches.map(({ baseOffset, baseSequence, lastSequence }) => [baseOffset, baseSequence, lastSequence]),
-  ).toEqual([
-    [3, 3, 5],
-    [6, 6, 8],
-    [9, 9, 11],
-    [12, 12, 14],
-  ])
+  expect([stored.size, stored.lastRecordOf(9)]).toEqual([2, { epoch: 0, lastOffset: -1 }])
+  const offsets = [0, 3, 6, 9, 12, 15].map((sequence) => stored.findBatch(1, 4, sequence, 3)?.baseOffset)
+  expect(offsets).toEqual([undefined, 3, 6, 9, 12, undefined])
 })
 
-test('a copy of the state at an offset is unchanged by later batches', () => {
+test('a copy of the state is unchanged by later batches, and goes on by itself', () => {
   const { append, state } = play()
   for (let i = 0; i < 5; i++) append(i * 3)
-  const [taken] = [...state.asOf(15)]
+  const taken = state.copy()
   const before = structuredClone(taken)
   for (let i = 5; i < 9; i++) append(i * 3)
   expect(taken).toEqual(before)
+  const moved = new ProducerState(before)
+  moved.record(1, 4, 15, 3, 15, 0, 0)
+  expect([3, 15, 18].map((sequence) => moved.check(1, 4, sequence, 3))).toEqual([
+    SEQUENCE_DUPLICATE,
+    SEQUENCE_DUPLICATE,
+    SEQUENCE_OK,
+  ])
 })
 
 test('a state that has only the newest batches recalls the earlier ones of the same epoch', () => {
@@ -121,7 +123,7 @@ test('a marker fences older epochs, also of a producer that has written nothing'
   const state = new ProducerState()
   state.recordMarker(7, 3, 1000)
   expect([state.check(7, 2, 0, 1), state.check(7, 3, 0, 1)]).toEqual([ErrorCode.InvalidProducerEpoch, SEQUENCE_OK])
-  expect([...state.asOf(0)].map(({ producerId, epoch }) => [producerId, epoch])).toEqual([[7, 3]])
+  expect(restoreProducers(storeProducers(state, 0)).epochOf(7)).toBe(3)
 })
 
 test('a marker of a fenced epoch leaves the producer as it is', () => {

@@ -1,10 +1,12 @@
 // Transaction markers: which are valid to write, and which end a transaction when they are read.
+
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
 import { ProducerState } from '../../../src/storage/log/producers/producer-state.ts'
 import { markerBatch, readMarker, validateMarker } from '../../../src/storage/log/producers/transaction-marker.ts'
 import { Transactions } from '../../../src/storage/log/producers/transactions.ts'
+import { producersIn, snapshotOf } from '../../../src/storage/log/segment/producer-snapshot.ts'
 import { crc32c } from '../../cluster/raft/crc32c.ts'
 import { transactionalBatches } from './transactional-batches.ts'
 
@@ -17,7 +19,8 @@ function knownAfter(script: string) {
   const producers = new ProducerState()
   producers.record(8, 4, 0, 1, 0, 0, 0)
   for (const bytes of transactionalBatches(script)) transactions.add(bytes, new DataView(bytes.buffer), 0)
-  for (const { producerId, epoch } of transactions.producers) producers.resume(producerId, epoch, 0)
+  for (const { producerId, epoch } of producersIn(snapshotOf(null, transactions)))
+    producers.resume(producerId, epoch, 0)
   return { producers, transactions }
 }
 

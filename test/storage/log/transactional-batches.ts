@@ -4,6 +4,7 @@
 import { setBatchBaseOffset, TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
 import { markerBatch } from '../../../src/storage/log/producers/transaction-marker.ts'
+import { Transactions } from '../../../src/storage/log/producers/transactions.ts'
 import { crc32c } from '../../cluster/raft/crc32c.ts'
 
 const builder = new RecordBatchBuilder(crc32c)
@@ -15,6 +16,14 @@ export function transactionalBatches(script: string, firstOffset = 0): Uint8Arra
     setBatchBaseOffset(new DataView(bytes.buffer), 0, offset)
     return bytes
   })
+}
+
+/** Returns the state in which only producer 1 has a transaction, which is open from `firstOffset` on. */
+export function openTransactionAt(firstOffset: number, epoch = 0): Transactions {
+  const transactions = new Transactions()
+  const [bytes] = transactionalBatches(`p1@${epoch}`, firstOffset)
+  transactions.add(bytes!, new DataView(bytes!.buffer), 0)
+  return transactions
 }
 
 function batchOf(word: string, offset: number): Uint8Array {

@@ -5,7 +5,7 @@ import { batchIsTransactional } from '../../../src/base/wire/record-batch.ts'
 import type { AbortedTransaction } from '../../../src/storage/log/producers/aborted-transactions.ts'
 import { Transactions } from '../../../src/storage/log/producers/transactions.ts'
 import { logOf } from './segmented-log.ts'
-import { transactionalBatches } from './transactional-batches.ts'
+import { openTransactionAt, transactionalBatches } from './transactional-batches.ts'
 
 function follow(script: string, transactions = new Transactions()) {
   const aborted: AbortedTransaction[] = []
@@ -17,11 +17,10 @@ function follow(script: string, transactions = new Transactions()) {
   return { transactions, aborted }
 }
 
-const stateAt = (transactions: Transactions, end: number) =>
-  transactions
-    .asOf(end)
-    .map(({ producerId, firstOffset, coordinatorEpoch }) => [producerId, firstOffset, coordinatorEpoch])
-    .sort(([a], [b]) => a! - b!)
+function stateAt(transactions: Transactions, end: number) {
+  const then = Transactions.of(transactions.asOf(end), end)
+  return [1, 2, 3].map((id) => [then.producer(id)?.firstOffset, then.producer(id)?.coordinatorEpoch])
+}
 
 const opened = (transactions: Transactions) => Array.from(transactions.open, ({ producerId }) => producerId)
 
@@ -68,7 +67,7 @@ test('as of any earlier end, the state is what it was then', () => {
 test('a producer expires by the time of its last marker, and never with an open transaction', () => {
   const { transactions } = follow('p1 p2 p2+ p3 p3+')
   transactions.expire(1004)
-  expect(Array.from(transactions.producers, ({ producerId }) => producerId)).toEqual([1, 3])
+  expect([1, 2, 3].filter((id) => transactions.producer(id) !== undefined)).toEqual([1, 3])
 })
 
 /** Offsets 0 to 19, and a transaction of producer 1 from 5 on. */
@@ -77,8 +76,7 @@ function logWithOpen() {
     [100, 1000],
     [100, 2000],
   ])
-  const open = { producerId: 1, epoch: 5, coordinatorEpoch: -1, firstOffset: 5, timestampMs: 0 }
-  log.transactions = Transactions.of([open], log.endOffset)
+  log.transactions = openTransactionAt(5, 5)
   log.trackProducers().record(1, 5, 0, 1, 5, 0, 0)
   return log
 }

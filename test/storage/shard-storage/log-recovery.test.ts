@@ -34,7 +34,6 @@ test('records beyond the row are removed durably', async () => {
     segmentLargestTimestamp: 1,
     segmentLargestTimestampOffset: 0,
     leaderEpochs: [],
-    producers: [],
   }
   expect((await recover(disk, { checkpointRow })).endOffset).toBe(2)
   for (let seed = 1; seed < 9; seed++) {
@@ -57,7 +56,6 @@ test("a log that a truncation took out of its row's segment loses what it has ad
     segmentLargestTimestamp: -1,
     segmentLargestTimestampOffset: 0,
     leaderEpochs: [],
-    producers: [],
   }
   const { endOffset, segments } = await recover(disk, { checkpointRow, truncationOffset: 2 })
   expect([endOffset, segments.length, disk.bytesOf(pathOf(0)).length]).toEqual([2, 1, 2 * batchOf(['v']).length])
@@ -107,7 +105,6 @@ test('recovery removes nothing of a sealed segment, whichever byte is corrupt', 
     segmentLargestTimestamp: 1,
     segmentLargestTimestampOffset: 0,
     leaderEpochs: [],
-    producers: [],
   }
   for (let position = 0; position < sealed.length; position++) {
     sealed[position]! ^= 0xff

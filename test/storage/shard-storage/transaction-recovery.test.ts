@@ -51,7 +51,6 @@ async function taken(): Promise<{ disk: FakeDisk; checkpointRow: PartitionCheckp
     segmentLargestTimestamp: 1,
     segmentLargestTimestampOffset: 0,
     leaderEpochs: [],
-    producers: [],
     transactions: { producers: transactions!.asOf(12), abortedSegments: BASES },
   }
   return { disk, checkpointRow: stored(checkpointRow) }

@@ -1,8 +1,10 @@
 // Truncation, as on a follower with records that its leader never had. The state of what is left is fully restored.
+
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { ProducerState } from '../../../src/storage/log/producers/producer-state.ts'
 import { producersAt } from '../../../src/storage/log/read/producers-at.ts'
+import { producersIn, snapshotOf } from '../../../src/storage/log/segment/producer-snapshot.ts'
 import { segmentPath } from '../../../src/storage/log/segment/segment.ts'
 import { crc32c } from '../../cluster/raft/crc32c.ts'
 import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
@@ -172,7 +174,7 @@ describe('the producer state at an offset', () => {
     expect(snapshots).toEqual([2, 4, 6].map((offset) => segmentPath(DIRECTORY, offset, 'snapshot')))
     disk.setBytes(segmentPath(DIRECTORY, 0, 'log'), Buffer.concat([batch(0, 7), batch(1, 8)]))
     const producers = await at(disk, 3)
-    expect(Array.from(producers!.newest(), ({ producerId }) => producerId)).toEqual([0, 1, 2])
+    expect(Array.from(producersIn(snapshotOf(producers, null)), ({ producerId }) => producerId)).toEqual([0, 1, 2])
   })
 
   test("lacks the producers from before a mirror's promotion, also those of its snapshot", async () => {
@@ -181,7 +183,7 @@ describe('the producer state at an offset', () => {
       5,
       null,
     )
-    expect(Array.from(producers!.newest(), ({ producerId }) => producerId)).toEqual([4])
+    expect(Array.from(producersIn(snapshotOf(producers, null)), ({ producerId }) => producerId)).toEqual([4])
   })
 
   test('comes from an older snapshot, or from the batches alone, when a power cut has torn one', async () => {

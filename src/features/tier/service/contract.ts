@@ -16,7 +16,7 @@ import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { DescribeTravelling } from '../../../cluster/metadata/travelling.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
+import type { ProducerSeed } from '../../../storage/log/producers/producer-state.ts'
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
 import { inheritedConfigs } from '../config/inherited-configs.ts'
 import { defaultFolder } from '../config/topic-tiering.ts'
@@ -100,7 +100,7 @@ export interface TierApi {
   /** Resolves to the names of the runs that are marked as damaged, in all partitions. */
   marked(): Promise<string[]>
   /** Resolves to the producer state at `offset`, which must be the end of a run. */
-  producersAt(place: Place, offset: number): Promise<readonly SnapshotProducer[]>
+  producersAt(place: Place, offset: number): Promise<ProducerSeed>
   /** Resolves to the fingerprint of the tier's batch with this offset: see `fingerprintOf` in format/manifest.ts. */
   fingerprintAt(place: Place, offset: number): Promise<number | null>
   /**

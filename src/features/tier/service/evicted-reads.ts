@@ -13,7 +13,7 @@
 import pLimit from 'p-limit'
 import type { Native } from '../../../base/native/contract.ts'
 import { fingerprintOf } from '../../../base/wire/batch-fingerprint.ts'
-import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
+import type { ProducerSeed } from '../../../storage/log/producers/producer-state.ts'
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
 import type { ChunkCache, ChunkRequest } from './chunk-cache.ts'
 import type { Evicted, LoadedChunk, Place } from './contract.ts'
@@ -91,14 +91,14 @@ export class EvictedReads {
     return this.#searches(() => this.#read(place, { from: offset, to: offset + 1 }, search))
   }
 
-  producersAt(place: Place, offset: number): Promise<readonly SnapshotProducer[]> {
+  producersAt(place: Place, offset: number): Promise<ProducerSeed> {
     return this.#read(place, { from: offset - 1, to: offset }, async ({ reader, runsUpToEnd }) => {
       // Compaction may have merged that run with its successor since the caller read the manifest.
       const lastRun = runsUpToEnd.at(-1)
       if (lastRun?.endOffset !== offset) throw new Error(`no run ends at offset ${offset} any more`)
 
-      const index = await reader.indexOf(lastRun)
-      return index.producers
+      const { producers, forgottenProducers } = await reader.indexOf(lastRun)
+      return { producers, forgottenProducers }
     })
   }
 

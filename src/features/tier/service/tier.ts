@@ -19,7 +19,7 @@ import type { Native } from '../../../base/native/contract.ts'
 import type { NodeRoute } from '../../../client/routing/node-link.ts'
 import { KeyHash } from '../../../storage/cleaner/key-hash.ts'
 import { Throttle } from '../../../storage/cleaner/throttle.ts'
-import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
+import type { ProducerSeed } from '../../../storage/log/producers/producer-state.ts'
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
 import { defaultFolder } from '../config/topic-tiering.ts'
 import type { ChunkCache } from './chunk-cache.ts'
@@ -201,7 +201,7 @@ export class Tier implements TierApi {
     return this.#marks.list()
   }
 
-  producersAt(place: Place, offset: number): Promise<readonly SnapshotProducer[]> {
+  producersAt(place: Place, offset: number): Promise<ProducerSeed> {
     return this.#reads.producersAt(place, offset)
   }
 

@@ -14,7 +14,7 @@
 // checks it after its awaits (guard.ts). That check is also why `log.tier` is not null where the code relies on it.
 
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
+import type { ProducerSeed } from '../../../storage/log/producers/producer-state.ts'
 import { bytesFrom } from '../../../storage/log/retention.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
 import { runsWithin } from '../../../storage/log/tier-state.ts'
@@ -286,9 +286,9 @@ export class TieredReplica {
     const { endOffset: offset, epochs, runs } = manifest
 
     // After a restore, the tier has forgotten the producers up to `producersAfter`.
-    let producers: readonly SnapshotProducer[] = []
+    let seed: ProducerSeed = { producers: [] }
     if (runs.length > 0 && offset > manifest.producersAfter) {
-      producers = await call('producersAt', this.#view.place, offset)
+      seed = await call('producersAt', this.#view.place, offset)
       guard.throwIfOutdated()
     }
 
@@ -300,7 +300,7 @@ export class TieredReplica {
 
     // The tier file is written first, so that recovery finds this state if the broker crashes after the truncation.
     log.tier!.runs = runs
-    await tierFiles.prepareEviction(log, offset, { offset, epochs, producers }, manifest.startOffset)
+    await tierFiles.prepareEviction(log, offset, { offset, epochs, ...seed }, manifest.startOffset)
     guard.throwIfOutdated()
 
     await starts.truncateFully(log, offset)

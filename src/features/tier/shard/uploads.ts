@@ -5,6 +5,7 @@
 // Owner: the shard. tier-leader.ts calls it with the ranges that plans.ts has picked.
 
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { NONE_FORGOTTEN } from '../../../storage/log/producers/forgotten-producers.ts'
 import type { AbortedSearch } from '../../../storage/log/read/aborted-search.ts'
 import type { Storage } from '../../../storage/shard-storage/storage.ts'
 import type { Aborted } from '../service/format/run-index.ts'
@@ -44,6 +45,7 @@ export async function prepareUploads(
       endOffset,
       segmentEndOffset,
       hasProducers: log.producers !== null,
+      forgottenProducers: log.producers?.forgotten ?? NONE_FORGOTTEN,
       localProducersFrom: log.localProducersFrom,
       hasGaps: log.hasGaps,
       lastEpoch: log.leaderEpochs.at(endOffset - 1),

@@ -89,6 +89,16 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
     'relayed_batches_total',
     'Record batches of producers without idempotence that a grown topic passed on to the partitions of their keys.',
   ],
+  [
+    'forgottenProducers',
+    'producers_forgotten_total',
+    'Producers that a partition forgot at a limit, before they expired.',
+  ],
+  [
+    'forgottenProducerBatches',
+    'producers_refused_batches_total',
+    'Record batches that were refused, because they may be retries of a forgotten producer.',
+  ],
   ['fetchedMemoryBytes', 'fetched_memory_bytes_total', 'Bytes of record batches fetched from memory.'],
   ['fetchedFileBytes', 'fetched_file_bytes_total', 'Bytes of record batches fetched from segment files.'],
   [
@@ -303,6 +313,11 @@ export class BrokerMetrics {
         'fetch_sessions',
         'Fetch sessions of consumers. max.incremental.fetch.session.cache.slots limits their sum.',
         samplesOf('fetchSessions'),
+      ),
+      gauge(
+        'producers',
+        'Producers that the partitions remember, each once for each partition. millrace.producers.max limits their sum.',
+        samplesOf('producers'),
       ),
       gauge('share_sessions', 'Open sessions of members of share groups.', samplesOf('shareSessions')),
       gauge(

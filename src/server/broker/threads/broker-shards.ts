@@ -36,6 +36,7 @@ import type { ShardScaler } from '../scaling/shard-scaler.ts'
 import { AppliedMetadata } from './applied-metadata.ts'
 import { surveyLastRun } from './last-run-survey.ts'
 import { NodeTraffic } from './node-traffic.ts'
+import { ProducerLimit } from './producer-limit.ts'
 import { RunningShards } from './running-shards.ts'
 import { callingThread, type ShardHandle, type ShardThread, workerThread } from './shard-handle.ts'
 import { type RunParts, ShardLauncher, type ShardsHost } from './shard-launcher.ts'
@@ -292,6 +293,7 @@ export class BrokerShards {
       isInline: where === 'here',
       onShardDisk,
       onVacated,
+      producerLimit: new ProducerLimit(parts.settings['millrace.producers.max'], () => this.all),
     })
     this.#traffic = new NodeTraffic({
       clock: parts.env.clock,

@@ -23,6 +23,7 @@ import type { ClientMetrics } from '../../../services/telemetry/client-telemetry
 import type { CleaningReport } from '../../../storage/cleaner/clean-log.ts'
 import type { CleaningJob } from '../../../storage/cleaner/cleaning-job.ts'
 import type { Slot } from '../../../storage/journal/checkpoint.ts'
+import type { ProducerCaps, ProducerCensus } from '../../../storage/log/producers/producer-shares.ts'
 import type { OffsetChange, PartitionOffset } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../../../storage/shard-storage/disk/shard-directory.ts'
 import type { RecoveryReport } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
@@ -129,6 +130,9 @@ export interface ShardApi {
   acceptLosses(acceptances: readonly LossAcceptance[]): Promise<(LossRefusal | undefined)[]>
   /** For DescribeProducers: one list for each partition, empty if another shard owns it. */
   activeProducers(partitions: readonly PartitionName[]): readonly (readonly ActiveProducer[])[]
+  /** See `ProducerLimit` for these two. */
+  countProducers(): Promise<ProducerCensus>
+  forgetProducers(caps: ProducerCaps): Promise<void>
   /** It sees all metadata that the control thread had when it called. */
   callFeature: CallFeature
 
@@ -183,6 +187,8 @@ export interface ControlApi extends ControlThreadRequests {
   markDamaged(marks: readonly DamageMark[]): void
   /** Resolves to whether every shard is proven to have all metadata that was committed before the call. */
   confirmMetadata(): Promise<boolean>
+  /** See `ProducerLimit.enforce`. */
+  limitProducers(): Promise<void>
 
   /** The shard has applied the metadata up to and including `offset`. */
   onApplied(offset: number): void

@@ -8,6 +8,7 @@
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { AwaitsOffset } from '../../../storage/log/commit-queue.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { NO_OWNER } from '../../../storage/log/producers/producer-shares.ts'
 import type { RequestedMarker } from '../../../storage/log/producers/transaction-marker.ts'
 import type { DecompressedBatch } from './recompress.ts'
 
@@ -56,6 +57,8 @@ export class Append implements AwaitsOffset {
   acks = 0
   /** It is 0 for a batch that no client has sent. */
   connectionId = 0
+  /** The user who has sent the batch: see storage/log/producers/producer-shares.ts. */
+  producerOwner = NO_OWNER
   /** Unless this is -1, the batch is appended only at this offset. */
   expectedOffset = -1
   /** Unless this is null, the batch is appended only if a feature finds that it holds. */
@@ -131,6 +134,7 @@ export class Append implements AwaitsOffset {
     this.isRecompressed = false
     this.isInternal = false
     this.marker = null
+    this.producerOwner = NO_OWNER
     this.transactionalId = null
     this.isAdmitted = false
     this.verification = null

@@ -10,6 +10,7 @@ import { Pool } from '../../../base/lib/pool.ts'
 import {
   CONFLICT,
   POSTPONED,
+  PRODUCER_FORGOTTEN,
   RECORDS_WITH_INVALID_TIMESTAMP,
   RECORDS_WITHOUT_KEY,
   SEQUENCE_DUPLICATE,
@@ -51,7 +52,7 @@ import { lastEpochOf, validateMarker } from '../../../storage/log/producers/tran
 import type { Commits } from '../../../storage/shard-storage/write/commits.ts'
 import type { DirectWrites } from '../../../storage/shard-storage/write/direct-writes.ts'
 import type { Drainer } from '../../../storage/shard-storage/write/drainer.ts'
-import { isRecordError } from '../../api/record-errors.ts'
+import { FORGOTTEN_PRODUCER, isRecordError } from '../../api/record-errors.ts'
 import type { ShardCore } from '../shard-core.ts'
 import { Acknowledgements } from './acknowledgements.ts'
 import { Append } from './append.ts'
@@ -61,7 +62,7 @@ import type { Decompressions } from './decompressions.ts'
 import type { Recompressions } from './recompressions.ts'
 import { checkSegmentCount } from './segment-count.ts'
 import { checkSiteSequence, mayComeFromOtherSite } from './site-sequences.ts'
-import type { TransactionVerifications } from './transaction-verification.ts'
+import { ABORTABLE_FROM, type TransactionVerifications } from './transaction-verification.ts'
 import { ValidatedBatch } from './validated-batch.ts'
 
 const RUNS_PER_CALL = 4096
@@ -248,6 +249,7 @@ export class Appends {
     if (error !== ErrorCode.None) return error
     error = this.#checkProducer(log, batch)
     if (error === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
+    if (error === PRODUCER_FORGOTTEN) return this.#refuseForgotten(batch)
     if (error === ErrorCode.None) error = checkSegmentCount(log, batch, this)
     if (error === ErrorCode.None && append.condition !== null) error = this.#options.judge(log, batch, append.condition)
     if (error === ErrorCode.None && hasPolicies) error = accept(log, batch)
@@ -305,7 +307,7 @@ export class Appends {
     return ErrorCode.None
   }
 
-  /** Checks the producer's epoch, sequence and transaction. Returns None, SEQUENCE_DUPLICATE or the error. */
+  /** Checks the producer's epoch, sequence and transaction. Returns what `PartitionLog.checkSequence` does. */
   #checkProducer(log: PartitionLog, batch: ValidatedBatch): number {
     const { verifications, image, arenas, native } = this.#options
     const { append, producerId, producerEpoch, baseSequence, isTransactional } = batch
@@ -321,6 +323,15 @@ export class Appends {
     if (!isTransactional || verdict === SEQUENCE_DUPLICATE || verdict === ErrorCode.InvalidProducerEpoch) return verdict
     const error = verifications.validate(append, producerId, producerEpoch, baseSequence)
     return error === ErrorCode.None ? verdict : error
+  }
+
+  /**
+   * Clients send a batch again in a new epoch after UNKNOWN_PRODUCER_ID and OUT_OF_ORDER_SEQUENCE_NUMBER, which would
+   * store it twice. After these errors they give it up.
+   */
+  #refuseForgotten({ isTransactional, apiVersion }: ValidatedBatch): number {
+    this.#options.counters.add(COUNTER.forgottenProducerBatches, 1)
+    return isTransactional && apiVersion >= ABORTABLE_FROM ? ErrorCode.TransactionAbortable : FORGOTTEN_PRODUCER
   }
 
   /** Puts the batch at the log's end, notes its producer, and writes its offset and time into its bytes. */
@@ -344,9 +355,11 @@ export class Appends {
     if (batch.isMarker) log.trackProducers().recordMarker(producerId, producerEpoch, this.wallMs)
     else if (baseSequence >= 0) {
       const { baseOffset, maxTimestamp, crc } = stored
+      const { wallMs } = this
+      const owner = append.producerOwner
       log
         .trackProducers()
-        .record(producerId, producerEpoch, baseSequence, recordCount, baseOffset, maxTimestamp, this.wallMs, crc)
+        .record(producerId, producerEpoch, baseSequence, recordCount, baseOffset, maxTimestamp, wallMs, crc, owner)
     }
 
     const arena = arenas[stored.arena]!

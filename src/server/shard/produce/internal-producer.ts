@@ -16,6 +16,7 @@ import {
 import type { RecordBatchBuilder, RecordToAppend } from '../../../base/wire/record-batch-builder.ts'
 import { produceRequest } from '../../../client/record-requests.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
+import { NO_OWNER } from '../../../storage/log/producers/producer-shares.ts'
 import type { PartitionRoute, TopicRoute } from '../../../storage/shard-storage/routes.ts'
 import { errorOnWire } from '../../api/record-errors.ts'
 import type { Brokers, RequestCodec } from '../inter-broker/broker-requests.ts'
@@ -87,7 +88,7 @@ export class InternalProducer {
       }
       const request = { acks: -1, timeoutMs: TIMEOUT_MS, apiVersion: BY_NAME_VERSION, transactionalId: null }
       produces.append(
-        { ...request, block, bodyOffset: 0, connectionId: 0, onAppended },
+        { ...request, block, bodyOffset: 0, connectionId: 0, producerOwner: NO_OWNER, onAppended },
         0,
         route,
         offset,

@@ -37,7 +37,10 @@ import type { VerificationRequests } from './verification-requests.ts'
 
 /** A batch comes from a Produce request, or from the broker's own producer. */
 type Producing = AppendCaller &
-  Pick<ProduceCall, 'block' | 'acks' | 'timeoutMs' | 'apiVersion' | 'transactionalId' | 'bodyOffset' | 'connectionId'>
+  Pick<
+    ProduceCall,
+    'block' | 'acks' | 'timeoutMs' | 'apiVersion' | 'transactionalId' | 'bodyOffset' | 'connectionId' | 'producerOwner'
+  >
 
 export interface ProducesOptions extends ShardCore {
   directory: ShardDirectory
@@ -226,6 +229,7 @@ export class Produces implements ProduceContext {
     append.length = length
     append.acks = call.acks
     append.connectionId = call.connectionId
+    append.producerOwner = call.producerOwner
     append.timeoutMs = call.timeoutMs
     append.apiVersion = call.apiVersion
     append.transactionalId = call.transactionalId
@@ -301,6 +305,7 @@ export class Produces implements ProduceContext {
     append.length = request.length
     append.acks = request.acks
     append.connectionId = request.connectionId
+    append.producerOwner = request.producerOwner
     this.#takeCondition(append, request)
     append.timeoutMs = request.timeoutMs
     append.apiVersion = request.apiVersion
@@ -373,6 +378,7 @@ export class Produces implements ProduceContext {
     request.length = length
     request.acks = call.acks
     request.connectionId = call.connectionId
+    request.producerOwner = call.producerOwner
     request.expectedOffset = condition?.expectedOffset ?? -1
     request.conditionOffset = condition?.conditionOffset ?? 0
     request.conditionLength = condition?.conditionLength ?? -1

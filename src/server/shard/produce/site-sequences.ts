@@ -13,7 +13,7 @@
 
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { ArenaView } from '../../../base/memory/arena.ts'
-import { SEQUENCE_DUPLICATE } from '../../../base/model/append-results.ts'
+import { PRODUCER_FORGOTTEN, SEQUENCE_DUPLICATE } from '../../../base/model/append-results.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInSiteRange, isRetiredProducerId } from '../../../base/model/producer-ids.ts'
 import {
@@ -58,13 +58,16 @@ export function checkSiteSequence(append: Append, arena: ArenaView, crc32c: Crc3
   const mayBeShared = !isInSiteRange(producerId)
 
   // A transaction does not outlive a failover, so its batches are never retries of copied ones.
-  const copied = isTransactional
-    ? null
-    : formerProducersOf(log)?.findBatch(producerId, epoch, baseSequence, recordCount)
+  const former = isTransactional ? null : formerProducersOf(log)
+  const copied = former?.findBatch(producerId, epoch, baseSequence, recordCount)
   // With a shared id, a new producer's first batches match copied ones as a rule, so only a checksum tells them apart.
   if (copied && (!mayBeShared || isSameBatch(copied, append, arena, crc32c))) {
     log.trackProducers().noteDuplicate(copied)
     return SEQUENCE_DUPLICATE
+  }
+  const mayBeCopied = !mayBeShared && (log.producers?.epochOf(producerId) ?? -1) < 0
+  if (mayBeCopied && former?.check(producerId, epoch, baseSequence, recordCount) === PRODUCER_FORGOTTEN) {
+    return PRODUCER_FORGOTTEN
   }
 
   const verdict = log.checkSequence(producerId, epoch, baseSequence, recordCount, isTransactional)
@@ -92,7 +95,6 @@ function isSameBatch(stored: ProducerBatch, append: Append, { bytes, view }: Are
   const { logAppendTime } = append.log!.config
   const { offset } = append
   if (stored.crc === (batchCrc(view, offset) | 0)) return true
-  if (stored.crc === undefined) return false
 
   // The leader may have stamped the stored batch with a time, so a copy of this one gets the same stamp.
   const copy = bytes.slice(offset, offset + batchBytes(view, offset))

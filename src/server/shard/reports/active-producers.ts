@@ -4,7 +4,7 @@
 
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { isHiddenProducer } from '../../../storage/log/policy-answers.ts'
-import { snapshotOf } from '../../../storage/log/segment/producer-snapshot.ts'
+import { producersIn, snapshotOf } from '../../../storage/log/segment/producer-snapshot.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'
 import type { ActiveProducer, PartitionName } from '../../api/define-api.ts'
 
@@ -18,10 +18,10 @@ export function activeProducers(routes: Routes, partitions: readonly PartitionNa
 }
 
 function producersOf(log: PartitionLog): ActiveProducer[] {
-  const rows = snapshotOf(log.producers, log.transactions).filter(
+  const rows = producersIn(snapshotOf(log.producers, log.transactions)).filter(
     ({ producerId }) => !isHiddenProducer(log, producerId),
   )
-  return rows.map((row) => ({
+  return Array.from(rows, (row) => ({
     producerId: row.producerId,
     producerEpoch: row.epoch,
     lastSequence: row.lastSequence,

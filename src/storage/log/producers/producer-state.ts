@@ -3,26 +3,32 @@
 //
 // Pure. Owner: the shard of the partition. Call `check` before an append, and `record` after it and on replay. The
 // state at an earlier offset is this one without the later batches.
-import { SEQUENCE_DUPLICATE } from '../../../base/model/append-results.ts'
+//
+// Invariant: until a producer expires, it is in `table` or its batches are covered by `forgotten`.
+import { LIMITS } from '../../../base/config/limits.ts'
+import { PRODUCER_FORGOTTEN, SEQUENCE_DUPLICATE } from '../../../base/model/append-results.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { type ForgottenProducers, joined, mayRepeat, NONE_FORGOTTEN, withoutExpired } from './forgotten-producers.ts'
+import { type IdTableCopy, NO_CELL } from './id-table.ts'
+import { beyondCaps, expiredIn, producersByOwner, rangesOf } from './idle-producers.ts'
+import { capsWithin, NO_OWNER, type ProducerCaps, type ProducerCensus } from './producer-shares.ts'
+import { BATCHES_RECOGNISED, BEGAN_WITH_MARKER, IS_SHARED, ProducerTable, SEQUENCE_LIMIT } from './producer-table.ts'
 import type { Transactions } from './transactions.ts'
 
-/**
- * A producer has at most this many batches in flight. Apache Kafka recognises a retry of any of them, and so does
- * `check`.
- */
-const BATCHES_RECOGNISED = 5
-/** A truncation may remove all batches that were in flight. The one before them then gives the next sequence. */
-const BATCHES_REMEMBERED = BATCHES_RECOGNISED + 1
-const SEQUENCE_LIMIT = 2 ** 31
+/** A partition keeps as many ranges of forgotten ids as it has producers, and at least this many. */
+const FORGOTTEN_RANGES_MIN = 64
 
 export interface ProducerBatch {
-  baseSequence: number
-  lastSequence: number
-  baseOffset: number
-  maxTimestamp: number
-  /** The checksum of the batch, as a signed number. Checkpoints and snapshots lack it. */
-  crc?: number | undefined
+  readonly baseOffset: number
+  readonly maxTimestamp: number
+  /** The checksum of the batch, as a signed number. Checkpoints and snapshots lack it, and it is 0 then. */
+  readonly crc: number
+}
+
+export interface ProducerLastRecord {
+  readonly epoch: number
+  /** The offset of its last record; -1 if a marker with a new epoch has come since. */
+  readonly lastOffset: number
 }
 
 /** A producer as a `.snapshot` file has it: see segment/producer-snapshot.ts. */
@@ -37,72 +43,121 @@ export interface SnapshotProducer {
   readonly transactionFirstOffset: number
 }
 
-interface Producer {
-  epoch: number
-  lastTimestamp: number
-  /** Oldest first. */
-  batches: ProducerBatch[]
-  /**
-   * The epoch began with a marker, so its first sequence must be 0. Otherwise a producer without batches may send any
-   * sequence.
-   */
-  beganWithMarker: boolean
-  /** Two producers use this id: see server/shard/produce/site-sequences.ts. Only the leader's memory has this. */
-  isShared?: boolean
+/** The state as JSON, in which a tier keeps it for a replica that begins its log there. */
+export interface ProducerSeed {
+  readonly producers: readonly SnapshotProducer[]
+  /** It has the numbers of `ForgottenProducers`, and is absent without any. */
+  readonly forgottenProducers?: readonly number[] | undefined
 }
 
-/** `check` returns this, SEQUENCE_DUPLICATE or a Kafka error code. */
+/** It learns of every change in the number of producers, for the node's limit. */
+export interface ProducerTally {
+  add(count: number): void
+  onForgotten(count: number): void
+}
+
+/** `check` returns this, SEQUENCE_DUPLICATE, PRODUCER_FORGOTTEN or a Kafka error code. */
 export const SEQUENCE_OK = 0
 
-/** The whole state as plain data, in which it goes to another shard. */
-export type ProducersCopy = Map<number, Producer>
+/** The whole state as plain data, in which it goes to another thread. */
+export interface ProducersCopy {
+  readonly table: IdTableCopy
+  readonly forgotten: ForgottenProducers
+}
 
 export class ProducerState {
-  readonly #producers: Map<number, Producer>
+  /** Other files change these two only while they load a new state. */
+  table: ProducerTable
+  forgotten: ForgottenProducers
   /** The base offset and timestamp of the original batch, after `check` has found a duplicate. */
   duplicateOffset = -1
   duplicateTimestamp = -1
+  #tally: ProducerTally | null = null
 
-  constructor(copy: ProducersCopy = new Map()) {
-    this.#producers = copy
+  /** It takes over the copy's memory, which may be shared with its clones. So a copy serves one state. */
+  constructor(copy?: ProducersCopy) {
+    this.table = new ProducerTable(copy?.table)
+    this.forgotten = copy?.forgotten.length ? copy.forgotten : NONE_FORGOTTEN
   }
 
-  /** The copy must be posted before the state changes, because it shares objects with it. */
   copy(): ProducersCopy {
-    return this.#producers
+    return { table: this.table.copy(), forgotten: this.forgotten }
   }
 
   get size(): number {
-    return this.#producers.size
+    return this.table.size
+  }
+
+  get isEmpty(): boolean {
+    return this.size === 0 && this.forgotten.length === 0
+  }
+
+  /** The producers leave the tally that they were in, and count in this one from now on. */
+  countIn(tally: ProducerTally | null): void {
+    this.#tally?.add(-this.size)
+    this.#tally = tally
+    tally?.add(this.size)
   }
 
   /** -1 if the producer is unknown. */
   epochOf(producerId: number): number {
-    return this.#producers.get(producerId)?.epoch ?? -1
+    const producer = this.table.find(producerId)
+    return producer === NO_CELL ? -1 : this.table.epochOf(producer)
   }
 
-  /** Returns SEQUENCE_OK, SEQUENCE_DUPLICATE (then see `duplicateOffset`), or the error code that rejects the batch. */
-  check(producerId: number, epoch: number, baseSequence: number, recordCount: number): number {
-    const producer = this.#producers.get(producerId)
-    // A producer that is unknown to this partition (expired, or new here) may start at any sequence (KIP-360).
-    if (producer === undefined) return SEQUENCE_OK
-    if (epoch < producer.epoch) return ErrorCode.InvalidProducerEpoch
-    if (epoch > producer.epoch) return baseSequence === 0 ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
-    const original = recentBatchOf(producer, baseSequence, recordCount)
-    if (original !== null) {
-      this.noteDuplicate(original)
+  lastRecordOf(producerId: number): ProducerLastRecord | undefined {
+    const { table } = this
+    const producer = table.find(producerId)
+    if (producer === NO_CELL) return undefined
+    const newest = table.newestOf(producer)
+    const hasBatch = table.batchCountOf(producer) > 0
+    const lastOffset = hasBatch ? table.baseOffsetOf(newest) + table.offsetDeltaOf(newest) : -1
+    return { epoch: table.epochOf(producer), lastOffset }
+  }
+
+  // --- appending ----------------------------------------------------------------------------------------------------
+
+  /** See `SEQUENCE_OK` for the results. After SEQUENCE_DUPLICATE, see `duplicateOffset`. */
+  check(producerId: number, epoch: number, baseSequence: number, recordCount: number, isTransactional = false): number {
+    const { table } = this
+    const producer = table.find(producerId)
+    if (producer === NO_CELL) return this.#checkUnknown(producerId, epoch, baseSequence, isTransactional)
+    const knownEpoch = table.epochOf(producer)
+    if (epoch < knownEpoch) return ErrorCode.InvalidProducerEpoch
+    const hasBatch = table.batchCountOf(producer) > 0
+    if (epoch > knownEpoch || (!hasBatch && table.hasFlag(producer, BEGAN_WITH_MARKER))) {
+      return baseSequence === 0 ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
+    }
+    if (!hasBatch) return this.#checkUnknown(producerId, epoch, baseSequence, isTransactional)
+
+    const original = table.findBatch(producer, baseSequence, sequenceAfter(baseSequence, recordCount - 1))
+    if (original !== NO_CELL) {
+      this.duplicateOffset = table.baseOffsetOf(original)
+      this.duplicateTimestamp = table.maxTimestampOf(original)
       return SEQUENCE_DUPLICATE
     }
-    const newest = producer.batches.at(-1)
-    if (newest === undefined && !producer.beganWithMarker) return SEQUENCE_OK
-    const expected = newest === undefined ? 0 : sequenceAfter(newest.lastSequence, 1)
-    return baseSequence === expected ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
+    if (baseSequence === sequenceAfter(table.lastSequenceOf(table.newestOf(producer)), 1)) return SEQUENCE_OK
+    // The producer may have come back after it was forgotten. At a gap, clients send the batch again in a new epoch.
+    const isEarlier = baseSequence < table.baseSequenceOf(table.oldestOf(producer))
+    const isForgotten = isEarlier && mayRepeat(this.forgotten, producerId, epoch, baseSequence, isTransactional)
+    return isForgotten ? PRODUCER_FORGOTTEN : ErrorCode.OutOfOrderSequenceNumber
+  }
+
+  /** A producer that has expired, or is new to this partition, may start at any sequence (KIP-360). */
+  #checkUnknown(producerId: number, epoch: number, baseSequence: number, isTransactional: boolean): number {
+    return mayRepeat(this.forgotten, producerId, epoch, baseSequence, isTransactional)
+      ? PRODUCER_FORGOTTEN
+      : SEQUENCE_OK
   }
 
   /** Returns the recent batch with this epoch and these sequences, or null. */
   findBatch(producerId: number, epoch: number, baseSequence: number, recordCount: number): ProducerBatch | null {
-    const producer = this.#producers.get(producerId)
-    return producer?.epoch === epoch ? recentBatchOf(producer, baseSequence, recordCount) : null
+    const { table } = this
+    const producer = table.find(producerId)
+    if (producer === NO_CELL || table.epochOf(producer) !== epoch) return null
+    const batch = table.findBatch(producer, baseSequence, sequenceAfter(baseSequence, recordCount - 1))
+    if (batch === NO_CELL) return null
+    return { baseOffset: table.baseOffsetOf(batch), maxTimestamp: table.maxTimestampOf(batch), crc: table.crcOf(batch) }
   }
 
   noteDuplicate(original: ProducerBatch): void {
@@ -112,13 +167,15 @@ export class ProducerState {
 
   /** The producer must be known. */
   markShared(producerId: number): void {
-    this.#producers.get(producerId)!.isShared = true
+    this.table.setFlag(this.table.find(producerId), IS_SHARED)
   }
 
   isShared(producerId: number): boolean {
-    return this.#producers.get(producerId)?.isShared === true
+    const producer = this.table.find(producerId)
+    return producer !== NO_CELL && this.table.hasFlag(producer, IS_SHARED)
   }
 
+  /** A producer keeps its first owner, so that no other user can make it count as theirs. */
   record(
     producerId: number,
     epoch: number,
@@ -127,83 +184,121 @@ export class ProducerState {
     baseOffset: number,
     maxTimestamp: number,
     nowMs: number,
-    crc?: number,
+    crc = 0,
+    owner = NO_OWNER,
   ): void {
-    let producer = this.#producers.get(producerId)
-    if (producer === undefined) {
-      producer = { epoch, lastTimestamp: nowMs, batches: [], beganWithMarker: false }
-      this.#producers.set(producerId, producer)
-    }
-    if (producer.epoch !== epoch) {
-      producer.epoch = epoch
-      producer.batches.length = 0
-    }
-    producer.lastTimestamp = nowMs
-    const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
-    // The oldest entry is reused, so a steady producer allocates nothing per batch.
-    const full = producer.batches.length === BATCHES_REMEMBERED
-    const entry: ProducerBatch = full
-      ? producer.batches[0]!
-      : { baseSequence: 0, lastSequence: 0, baseOffset: 0, maxTimestamp: 0, crc }
-    if (full) producer.batches.copyWithin(0, 1)
-    else producer.batches.push(entry)
-    producer.batches[producer.batches.length - 1] = entry
-    entry.baseSequence = baseSequence
-    entry.lastSequence = lastSequence
-    entry.baseOffset = baseOffset
-    entry.maxTimestamp = maxTimestamp
-    entry.crc = crc
+    const { table } = this
+    let producer = table.find(producerId)
+    if (producer === NO_CELL) producer = this.#add(producerId, epoch)
+    else if (table.epochOf(producer) !== epoch) table.beginEpoch(producer, epoch)
+    if (owner !== NO_OWNER && table.ownerOf(producer) === NO_OWNER) table.setOwner(producer, owner)
+    table.setLastWriteMs(producer, nowMs)
+    table.addBatch(producer, baseSequence, sequenceAfter(baseSequence, recordCount - 1), baseOffset, maxTimestamp, crc)
   }
 
-  /** Restores a producer whose epoch is known, but none of the batches that it may have written. */
-  resume(producerId: number, epoch: number, lastTimestamp: number): void {
-    this.#producers.set(producerId, { epoch, lastTimestamp, batches: [], beganWithMarker: false })
+  /** Restores an unknown producer with its epoch, but none of the batches that it may have written. */
+  resume(producerId: number, epoch: number, lastWriteMs: number): void {
+    this.table.setLastWriteMs(this.#add(producerId, epoch), lastWriteMs)
   }
 
   /**
    * Records a transaction marker. A new epoch restarts the sequences. The producer may be unknown here. A replay may
-   * bring markers of epochs that are fenced already: see `asOf`.
+   * bring markers of epochs that are fenced already: see stored-producers.ts.
    */
   recordMarker(producerId: number, epoch: number, nowMs: number): void {
-    const producer = this.#producers.get(producerId)
-    if (producer !== undefined && producer.epoch >= epoch) producer.lastTimestamp = nowMs
-    else this.#producers.set(producerId, { epoch, lastTimestamp: nowMs, batches: [], beganWithMarker: true })
+    const { table } = this
+    const known = table.find(producerId)
+    const producer = known === NO_CELL ? this.#add(producerId, epoch) : known
+    table.setLastWriteMs(producer, nowMs)
+    if (known !== NO_CELL && table.epochOf(producer) >= epoch) return
+    table.beginEpoch(producer, epoch)
+    table.setFlag(producer, BEGAN_WITH_MARKER)
   }
 
-  /** The offset of each producer's last record; -1 if its last batch was a marker. */
-  *lastOffsets(): Generator<{ producerId: number; epoch: number; lastOffset: number }> {
-    for (const [producerId, { epoch, batches }] of this.#producers) {
-      const last = batches.at(-1)
-      const lastOffset =
-        last === undefined ? -1 : last.baseOffset + sequenceAfter(last.lastSequence, SEQUENCE_LIMIT - last.baseSequence)
-      yield { producerId, epoch, lastOffset }
-    }
+  #add(producerId: number, epoch: number): number {
+    const producer = this.table.add(producerId)
+    this.table.beginEpoch(producer, epoch)
+    this.#tally?.add(1)
+    return producer
   }
 
-  /** Whether some producer has neither written since `beforeMs` nor an open transaction. */
-  hasExpired(beforeMs: number, transactions: Transactions | null = null): boolean {
-    for (const [id, { lastTimestamp }] of this.#producers) {
-      if (lastTimestamp < beforeMs && transactions?.isOpen(id) !== true) return true
-    }
-    return false
-  }
-
-  /** Forgets those producers (producer.id.expiration.ms). */
-  expire(beforeMs: number, transactions: Transactions | null = null): void {
-    for (const [id, { lastTimestamp }] of this.#producers) {
-      if (lastTimestamp < beforeMs && transactions?.isOpen(id) !== true) this.#producers.delete(id)
-    }
-  }
+  // --- expiring and forgetting --------------------------------------------------------------------------------------
 
   /**
-   * Copies the batches before `offset` from `other`, a state of the same log. A snapshot has only each producer's
-   * newest batch.
+   * Removes the producers that have neither written since `beforeMs` nor an open transaction, without a trace
+   * (producer.id.expiration.ms). If there are any, `beforeChange` is called first.
+   */
+  expire(beforeMs: number, transactions: Transactions | null = null, beforeChange?: () => void): void {
+    const expired = expiredIn(this.table, beforeMs, transactions)
+    const forgotten = withoutExpired(this.forgotten, beforeMs)
+    if (expired.length === 0 && forgotten === this.forgotten) return
+    beforeChange?.()
+    this.forgotten = forgotten
+    this.#remove(expired)
+  }
+
+  addTo(census: ProducerCensus): void {
+    for (const [owner, { length }] of producersByOwner(this.table)) census.getOrInsert(owner, []).push(length)
+  }
+
+  /** Forgets the producers beyond their owners' caps. If there are any, `beforeChange` is called first. */
+  forget(caps: ProducerCaps, transactions: Transactions | null, beforeChange?: () => void): void {
+    const idle = beyondCaps(this.table, caps, transactions)
+    if (idle.length === 0) return
+    beforeChange?.()
+    const ranges = rangesOf(this.table, idle)
+    this.#remove(idle)
+    this.addForgotten(ranges)
+    transactions?.keepEnded(this.table)
+    this.#tally?.onForgotten(idle.length)
+  }
+
+  /** Whether the partition has more producers than one may have. `makeRoom` mends that. */
+  isOverfull(transactions: Transactions | null): boolean {
+    const excess = this.size - LIMITS.partitionProducersMax
+    return excess > 0 && excess > (transactions?.openCount ?? 0)
+  }
+
+  makeRoom(transactions: Transactions | null, beforeChange?: () => void): void {
+    if (!this.isOverfull(transactions)) return
+    const census: ProducerCensus = new Map()
+    this.addTo(census)
+    this.forget(capsWithin([census], LIMITS.partitionProducersMax), transactions, beforeChange)
+  }
+
+  #remove(producers: readonly number[]): void {
+    for (const producer of producers) this.table.remove(producer)
+    if (this.table.isMostlyFree) this.table = this.table.compacted()
+    this.#tally?.add(-producers.length)
+  }
+
+  /** These count as forgotten too. */
+  addForgotten(ranges: ForgottenProducers): void {
+    this.forgotten = joined(this.forgotten, ranges, Math.max(FORGOTTEN_RANGES_MIN, this.size))
+  }
+
+  // --- truncating ---------------------------------------------------------------------------------------------------
+
+  /**
+   * Copies what `other`, a state of the same log, knows about the batches before `offset`. A snapshot has only each
+   * producer's newest batch, and neither owners nor forgotten producers.
    */
   recall(other: ProducerState, offset: number): void {
-    for (const { producerId, epoch, batches } of other.asOf(offset)) {
-      const producer = this.#producers.get(producerId)
-      if (producer?.epoch === epoch && batches.length > producer.batches.length) producer.batches = batches
+    const { table } = this
+    const known = other.table
+    for (let from = 0; from < known.cellCount; from++) {
+      if (!known.isEntry(from)) continue
+      const count = known.batchCountBefore(from, offset)
+      if (count > 0 && table.find(known.idOf(from)) === NO_CELL) {
+        this.resume(known.idOf(from), known.epochOf(from), known.lastWriteMsOf(from))
+      }
+      const producer = table.find(known.idOf(from))
+      if (producer === NO_CELL) continue
+      table.setOwner(producer, known.ownerOf(from))
+      const hasMore = Math.min(count, BATCHES_RECOGNISED) > table.batchCountOf(producer)
+      if (hasMore && table.epochOf(producer) === known.epochOf(from)) table.takeBatches(producer, known, from, count)
     }
+    this.addForgotten(other.forgotten)
   }
 
   /**
@@ -211,54 +306,26 @@ export class ProducerState {
    * predecessor.
    */
   reachesBefore(offset: number): boolean {
-    for (const { epoch, batches } of this.#producers.values()) {
-      const oldest = batches[0]
-      if (oldest === undefined || oldest.baseOffset < offset) continue
-      if (epoch > 0 || oldest.baseSequence > 0) return false
+    const { table } = this
+    for (let cell = 0; cell < table.cellCount; cell++) {
+      if (!table.isEntry(cell) || table.batchCountOf(cell) === 0) continue
+      const oldest = table.oldestOf(cell)
+      if (table.baseOffsetOf(oldest) < offset) continue
+      if (table.epochOf(cell) > 0 || table.baseSequenceOf(oldest) > 0) return false
     }
     return true
   }
 
-  /** Forgets the truncated batches from `offset` on. The caller has checked `reachesBefore`. */
+  /** Drops the truncated batches from `offset` on. The caller has checked `reachesBefore`. */
   truncateFrom(offset: number): void {
-    for (const { batches } of this.#producers.values()) {
-      while (batches.length > 0 && batches.at(-1)!.baseOffset >= offset) batches.pop()
+    const { table } = this
+    for (let cell = 0; cell < table.cellCount; cell++) {
+      if (table.isEntry(cell)) table.keepBatches(cell, table.batchCountBefore(cell, offset))
     }
   }
-
-  /** Each producer with its newest batch; undefined if it has written none in its epoch. */
-  *newest(): Generator<{ producerId: number; epoch: number; lastTimestamp: number; batch: ProducerBatch | undefined }> {
-    for (const [producerId, { epoch, lastTimestamp, batches }] of this.#producers) {
-      yield { producerId, epoch, lastTimestamp, batch: batches.at(-1) }
-    }
-  }
-
-  /**
-   * Copies the state without the batches from `endOffset` on. A producer that is left with none keeps its epoch,
-   * because older epochs stay fenced whatever is lost.
-   */
-  *asOf(
-    endOffset: number,
-  ): Generator<{ producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }> {
-    for (const [producerId, { epoch, lastTimestamp, batches }] of this.#producers) {
-      const before = batches.filter((batch) => batch.baseOffset < endOffset).slice(-BATCHES_RECOGNISED)
-      // The entries are copied, because `record` reuses them.
-      yield { producerId, epoch, lastTimestamp, batches: before.map((batch) => ({ ...batch })) }
-    }
-  }
-}
-
-function recentBatchOf({ batches }: Producer, baseSequence: number, recordCount: number): ProducerBatch | null {
-  const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
-  const oldest = Math.max(0, batches.length - BATCHES_RECOGNISED)
-  for (let i = batches.length - 1; i >= oldest; i--) {
-    const batch = batches[i]!
-    if (batch.baseSequence === baseSequence && batch.lastSequence === lastSequence) return batch
-  }
-  return null
 }
 
 /** Sequences run 0 … 2^31-1 and wrap to 0. */
 export function sequenceAfter(sequence: number, step: number): number {
-  return (sequence + step) % SEQUENCE_LIMIT
+  return (sequence + step) & (SEQUENCE_LIMIT - 1)
 }

@@ -6,6 +6,7 @@
 // kept.
 //
 // Invariants: `#open` is in the order of first offsets, and `#markers` in the order of the log.
+import { getInt64Little, setInt64Little } from '../../../base/lib/int64.ts'
 import {
   batchBaseOffset,
   batchIsControl,
@@ -14,7 +15,16 @@ import {
   batchProducerId,
 } from '../../../base/wire/record-batch.ts'
 import type { AbortedTransaction } from './aborted-transactions.ts'
+import { EndedTransactions } from './ended-transactions.ts'
+import { type IdTable, NO_CELL } from './id-table.ts'
 import { readMarker } from './transaction-marker.ts'
+
+/**
+ * The producers as a checkpoint row has them, little-endian: for each an i64 id, an i32 epoch, an i32 coordinator
+ * epoch, the i64 first offset of its open transaction, and an i64 timestamp.
+ */
+export type StoredTransactions = Uint8Array
+export const STORED_TRANSACTION_BYTES = 32
 
 /** A producer that has, or had, a transaction in the partition. */
 export interface TransactionalProducer {
@@ -36,14 +46,15 @@ interface UnsettledMarker {
 }
 
 export class Transactions {
-  readonly #producers = new Map<number, TransactionalProducer>()
+  /** A producer that is in `#open` too has moved on since. */
+  #ended = new EndedTransactions()
   readonly #open = new Map<number, TransactionalProducer>()
   #markers: UnsettledMarker[] = []
   /** Markers before this offset are settled or were never seen, so the state at an earlier offset is unknown. */
   settledOffset = 0
 
   /** The producers as they were when the log ended at `endOffset`. */
-  static of(producers: readonly TransactionalProducer[], endOffset: number): Transactions {
+  static of(producers: StoredTransactions, endOffset: number): Transactions {
     const transactions = new Transactions()
     transactions.settledOffset = endOffset
     transactions.#load(producers)
@@ -55,16 +66,29 @@ export class Transactions {
     return this.#open.values()
   }
 
+  get openCount(): number {
+    return this.#open.size
+  }
+
+  get ended(): EndedTransactions {
+    return this.#ended
+  }
+
   isOpen(producerId: number): boolean {
     return this.#open.has(producerId)
   }
 
   producer(producerId: number): TransactionalProducer | undefined {
-    return this.#producers.get(producerId)
-  }
-
-  get producers(): Iterable<TransactionalProducer> {
-    return this.#producers.values()
+    const open = this.#open.get(producerId)
+    const entry = open === undefined ? this.#ended.find(producerId) : NO_CELL
+    if (entry === NO_CELL) return open
+    return {
+      producerId,
+      epoch: this.#ended.epochOf(entry),
+      coordinatorEpoch: this.#ended.coordinatorEpochOf(entry),
+      firstOffset: -1,
+      timestampMs: this.#ended.timestampMsOf(entry),
+    }
   }
 
   /** Applies the next transactional batch, which must be complete. Returns the transaction that it aborts, or null. */
@@ -72,10 +96,10 @@ export class Transactions {
     const producerId = batchProducerId(view, at)
     if (batchIsControl(view, at)) return this.#end(producerId, bytes, view, at)
     if (this.#open.has(producerId)) return null
-    this.#put({
+    this.#open.set(producerId, {
       producerId,
       epoch: batchProducerEpoch(view, at),
-      coordinatorEpoch: this.#producers.get(producerId)?.coordinatorEpoch ?? -1,
+      coordinatorEpoch: this.producer(producerId)?.coordinatorEpoch ?? -1,
       firstOffset: batchBaseOffset(view, at),
       timestampMs: batchMaxTimestamp(view, at),
     })
@@ -110,22 +134,34 @@ export class Transactions {
   }
 
   /** The producers as they were when the log ended at `endOffset`, which is not before `settledOffset`. */
-  asOf(endOffset: number): TransactionalProducer[] {
-    const producers = new Map(this.#producers)
+  asOf(endOffset: number): StoredTransactions {
+    const ended = this.#ended
+    const changed = new Map<number, TransactionalProducer | undefined>(this.#open)
     for (let i = this.#markers.length - 1; i >= 0 && this.#markers[i]!.offset >= endOffset; i--) {
-      const { producerId, before } = this.#markers[i]!
-      if (before === undefined) producers.delete(producerId)
-      else producers.set(producerId, before)
+      changed.set(this.#markers[i]!.producerId, this.#markers[i]!.before)
     }
-    return Array.from(producers.values(), (producer) =>
-      producer.firstOffset < endOffset ? producer : { ...producer, firstOffset: -1 },
-    ).filter(({ firstOffset, coordinatorEpoch }) => firstOffset >= 0 || coordinatorEpoch >= 0)
+    const bytes = new Uint8Array((changed.size + ended.size) * STORED_TRANSACTION_BYTES)
+    const view = new DataView(bytes.buffer)
+    const isChanged = new Uint8Array(ended.cellCount)
+    let at = 0
+    for (const [producerId, producer] of changed) {
+      const entry = ended.find(producerId)
+      if (entry !== NO_CELL) isChanged[entry] = 1
+      if (producer === undefined) continue
+      const { epoch, coordinatorEpoch, firstOffset, timestampMs } = producer
+      at = store(view, at, producerId, epoch, coordinatorEpoch, firstOffset < endOffset ? firstOffset : -1, timestampMs)
+    }
+    for (let i = 0; i < ended.cellCount; i++) {
+      if (!ended.isEntry(i) || isChanged[i] === 1) continue
+      at = store(view, at, ended.idOf(i), ended.epochOf(i), ended.coordinatorEpochOf(i), -1, ended.timestampMsOf(i))
+    }
+    return bytes.subarray(0, at)
   }
 
   /** Reopens the transactions whose markers were truncated. `offset` must not be before `settledOffset`. */
   truncateFrom(offset: number): void {
     const producers = this.asOf(offset)
-    this.#producers.clear()
+    this.#ended = new EndedTransactions()
     this.#open.clear()
     this.#markers = this.#markers.filter((marker) => marker.offset < offset)
     this.#load(producers)
@@ -133,13 +169,18 @@ export class Transactions {
 
   /** Forgets producers whose last transaction ended before `beforeMs`. */
   expire(beforeMs: number): void {
-    for (const [producerId, { timestampMs }] of this.#producers) {
-      if (timestampMs < beforeMs && !this.#open.has(producerId)) this.#producers.delete(producerId)
-    }
+    const ended = this.#ended
+    this.#ended = ended.keep((entry) => ended.timestampMsOf(entry) >= beforeMs)
+  }
+
+  /** Forgets the ended transactions of all but these producers. */
+  keepEnded(producers: IdTable): void {
+    const ended = this.#ended
+    this.#ended = ended.keep((entry) => producers.find(ended.idOf(entry)) !== NO_CELL)
   }
 
   forgetEnded(): void {
-    this.expire(Number.POSITIVE_INFINITY)
+    if (this.#ended.size > 0) this.#ended = new EndedTransactions()
   }
 
   #firstOpenOffset(): number {
@@ -151,28 +192,50 @@ export class Transactions {
     const marker = readMarker(bytes, view, at)
     if (marker === null) return null
     const offset = batchBaseOffset(view, at)
-    const before = this.#producers.get(producerId)
+    const before = this.producer(producerId)
     this.#markers.push({ offset, producerId, before })
     this.#open.delete(producerId)
-    this.#producers.set(producerId, {
-      producerId,
-      epoch: batchProducerEpoch(view, at),
-      coordinatorEpoch: marker.coordinatorEpoch,
-      firstOffset: -1,
-      timestampMs: batchMaxTimestamp(view, at),
-    })
+    this.#ended.set(producerId, batchProducerEpoch(view, at), marker.coordinatorEpoch, batchMaxTimestamp(view, at))
     const firstOffset = before?.firstOffset ?? -1
     if (marker.isCommit || firstOffset < 0) return null
     const lastStableOffset = Math.min(this.#firstOpenOffset(), offset + 1)
     return { producerId, firstOffset, lastOffset: offset, lastStableOffset }
   }
 
-  #load(producers: readonly TransactionalProducer[]): void {
-    for (const producer of [...producers].sort((a, b) => a.firstOffset - b.firstOffset)) this.#put(producer)
+  #load(bytes: StoredTransactions): void {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+    const count = bytes.length / STORED_TRANSACTION_BYTES
+    const open: TransactionalProducer[] = []
+    this.#ended.reserve(count, count)
+    for (let at = 0; at < bytes.length; at += STORED_TRANSACTION_BYTES) {
+      const producerId = getInt64Little(view, at)
+      const epoch = view.getInt32(at + 8, true)
+      const coordinatorEpoch = view.getInt32(at + 12, true)
+      const firstOffset = getInt64Little(view, at + 16)
+      const timestampMs = getInt64Little(view, at + 24)
+      if (firstOffset < 0) this.#ended.set(producerId, epoch, coordinatorEpoch, timestampMs)
+      else open.push({ producerId, epoch, coordinatorEpoch, firstOffset, timestampMs })
+    }
+    open.sort((a, b) => a.firstOffset - b.firstOffset)
+    for (const producer of open) this.#open.set(producer.producerId, producer)
   }
+}
 
-  #put(producer: TransactionalProducer): void {
-    this.#producers.set(producer.producerId, producer)
-    if (producer.firstOffset >= 0) this.#open.set(producer.producerId, producer)
-  }
+/** Returns where the next producer begins. One that has neither an open transaction nor a marker is left out. */
+function store(
+  view: DataView,
+  at: number,
+  producerId: number,
+  epoch: number,
+  coordinatorEpoch: number,
+  firstOffset: number,
+  timestampMs: number,
+): number {
+  if (firstOffset < 0 && coordinatorEpoch < 0) return at
+  setInt64Little(view, at, producerId)
+  view.setInt32(at + 8, epoch, true)
+  view.setInt32(at + 12, coordinatorEpoch, true)
+  setInt64Little(view, at + 16, firstOffset)
+  setInt64Little(view, at + 24, timestampMs)
+  return at + STORED_TRANSACTION_BYTES
 }

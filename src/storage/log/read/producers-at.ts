@@ -45,6 +45,8 @@ export async function producersAt(
       mayFollow: (view, at) => batchBaseOffset(view, at) < offset,
       onBatch: (_bytes, view, at) => {
         if (batchBaseOffset(view, at) >= endOffset) countProducer(producers, view, at, nowMs)
+        // `recall` brings back a producer that is forgotten here despite its open transaction.
+        producers.makeRoom(null)
         return true
       },
     }
@@ -53,7 +55,7 @@ export async function producersAt(
     await withFile(disk, segmentPath(directory, base, 'log'), count).catch(ifUnreadable(0))
   }
   if (known !== null) producers.recall(known, offset)
-  return producers.size > 0 ? producers : null
+  return producers.isEmpty ? null : producers
 }
 
 /** Loads the newest intact snapshot, or returns the empty state with which the producers began. */

@@ -394,6 +394,7 @@ function take(
   walked.endOffset = lastOffset + 1
   countProducer(walked.producers, view, at, nowMs)
   if (batchIsTransactional(view, at)) takeTransaction(walked, segment, batch)
+  walked.producers.makeRoom(walked.transactions)
 }
 
 /**

@@ -3,8 +3,15 @@
 //
 // Owner: the shard of the partition. Methods that remove segments return them, and the caller owns their files.
 import { assert } from '../../../base/lib/assert.ts'
+import { KIB } from '../../../base/lib/units.ts'
 import type { LogIdentity } from '../identity.ts'
 import { Segment } from './segment.ts'
+
+/**
+ * A larger snapshot waits in memory only while its segment is active. Without it, a truncation begins at an earlier
+ * snapshot, and reads more batches.
+ */
+const WAITING_SNAPSHOT_BYTES_MAX = 64 * KIB
 
 /** The clock and the randomness by which segments roll. All logs of a shard share one. */
 export interface RollSource {
@@ -67,6 +74,8 @@ export class SegmentList {
 
   /** Begins an empty segment at `baseOffset`. `producers` is the producer state there. */
   begin(baseOffset: number, producers: Segment['producers']): void {
+    const isLarge = this.all.length > 1 && (this.active.producers?.length ?? 0) > WAITING_SNAPSHOT_BYTES_MAX
+    if (isLarge) this.active.producers = null
     const segment = new Segment(this.#identity, baseOffset, 0)
     segment.producers = producers
     this.all.push(segment)

@@ -5,7 +5,6 @@
 
 import type { LogIdentity } from '../identity.ts'
 import { type AbortedTransaction, NONE_ABORTED } from '../producers/aborted-transactions.ts'
-import type { SnapshotProducer } from '../producers/producer-state.ts'
 import { OffsetIndex } from './offset-index.ts'
 import { TimeIndex } from './time-index.ts'
 
@@ -89,8 +88,8 @@ export class Segment {
    * others.
    */
   arrival: Promise<void> | null = null
-  /** The producer state at the base offset. Null once the snapshot is stored, and in a log's first segment. */
-  producers: readonly SnapshotProducer[] | null = null
+  /** The producers' snapshot at the base offset. Null once it is stored or given up, and in a log's first segment. */
+  producers: Uint8Array | null = null
   /** The segment was deleted or replaced, or its log is closed. Its file is never opened again. */
   isGone = false
   /** Its log is moving to another shard, which owns the index files from now on. */

@@ -10,6 +10,7 @@ import { type PartitionCheckpoint, type SealedSegment, UNKNOWN_SIZE } from '../.
 import type { CheckpointRows } from '../../journal/checkpoint-writer.ts'
 import { KEPT } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
+import { storeProducers } from '../../log/producers/stored-producers.ts'
 import type { Transactions } from '../../log/producers/transactions.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 
@@ -143,9 +144,9 @@ export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): Partitio
     leaderEpochs: log.leaderEpochs
       .pairs()
       .filter(([, startOffset]) => startOffset <= knownOffset || startOffset <= logStartOffset),
-    producers: log.producers === null ? [] : [...log.producers.asOf(drainedOffset)],
     followsTransactions: true,
   }
+  if (log.producers?.isEmpty === false) checkpointRow.producers = storeProducers(log.producers, drainedOffset)
   if (segment !== log.segments[0]) checkpointRow.sealedSegments = listSegmentsBefore(log, segment)
   if (segment !== log.segments[0] || checkpointRow.segmentBytes > 0)
     checkpointRow.fingerprints = fingerprintsOf(log, segment, checkpointRow.segmentBytes)

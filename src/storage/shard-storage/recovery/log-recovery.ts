@@ -14,10 +14,11 @@ import { type PartitionCheckpoint, UNKNOWN_SIZE } from '../../journal/checkpoint
 import { Damage, UNKNOWN_END } from '../../log/damage.ts'
 import { emptyLogAt } from '../../log/empty-log.ts'
 import { ProducerState } from '../../log/producers/producer-state.ts'
+import { restoreProducers } from '../../log/producers/stored-producers.ts'
 import { producersAt } from '../../log/read/producers-at.ts'
 import { checkEnd, type Walked, type WalkOptions, walkSegments } from '../../log/read/segment-walk.ts'
 import type { RecoveredLog } from '../../log/recovered-log.ts'
-import { removeLaterSnapshots, stateOf } from '../../log/segment/producer-snapshot.ts'
+import { removeLaterSnapshots, snapshotOf, stateOfSeed } from '../../log/segment/producer-snapshot.ts'
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
 import { removeAllSegments, removeSegmentFiles } from '../../log/segment/segment-files.ts'
 import { loadTier, type StoredTier, seedAt, storeTier, TIER_FILE, unknownTier } from '../../log/tier-state.ts'
@@ -195,8 +196,9 @@ async function recoverFullyTruncated(
   const empty = emptyLogAt(identity, offset, leaderEpoch)
   const seed = seedAt(tier, offset)
   if (seed === null) return empty
-  empty.segments[0]!.producers = [...seed.producers]
-  return { ...empty, leaderEpochs: LeaderEpochs.of(seed.epochs), producers: stateOf(seed.producers, nowMs) }
+  const producers = stateOfSeed(seed, nowMs)
+  empty.segments[0]!.producers = snapshotOf(producers, null)
+  return { ...empty, leaderEpochs: LeaderEpochs.of(seed.epochs), producers }
 }
 
 /**
@@ -432,7 +434,7 @@ function recovered(leaderEpoch: number, logStartOffset: number, walked: Walked):
     endOffset,
     segments,
     leaderEpochs,
-    producers: producers.size > 0 ? producers : null,
+    producers: producers.isEmpty ? null : producers,
     transactions,
   }
 }
@@ -448,7 +450,7 @@ async function producersOf(
   checkpointRow: PartitionCheckpoint,
 ): Promise<ProducerState | null> {
   const { disk, identity, truncationOffset, crc32c, nowMs } = options
-  const known = restoreProducers(checkpointRow)
+  const known = checkpointRow.producers === undefined ? null : restoreProducers(checkpointRow.producers)
   if (truncationOffset === Number.POSITIVE_INFINITY || bases.length === 0) return known
   return producersAt(
     { disk, directory: identity.directory, crc32c, nowMs, ...promotionOf(options) },
@@ -459,19 +461,6 @@ async function producersOf(
 
 function promotionOf({ config, identity }: RecoveryOptions) {
   return { localProducersFrom: localProducersFrom(config, identity.partition) }
-}
-
-function restoreProducers(checkpointRow: PartitionCheckpoint): ProducerState | null {
-  if (checkpointRow.producers.length === 0) return null
-  const producers = new ProducerState()
-  for (const { producerId, epoch, lastTimestamp, batches } of checkpointRow.producers) {
-    producers.resume(producerId, epoch, lastTimestamp)
-    for (const { baseSequence, lastSequence, baseOffset, maxTimestamp } of batches) {
-      const recordCount = ((lastSequence - baseSequence + 2 ** 31) % 2 ** 31) + 1
-      producers.record(producerId, epoch, baseSequence, recordCount, baseOffset, maxTimestamp, lastTimestamp)
-    }
-  }
-  return producers
 }
 
 /** A checkpoint stores Kafka's file of leader epochs before it writes the row. */

@@ -156,7 +156,6 @@ export class SleepingLogs {
       segmentLargestTimestamp: -1,
       segmentLargestTimestampOffset: 0,
       leaderEpochs: [],
-      producers: [],
       followsTransactions: true,
       kept,
     }

@@ -4,7 +4,7 @@
 //
 // partition/run-writer.ts writes the index after all the run's batches, and partition/run-reader.ts reads it. The
 // property names are part of the stored format. This file is pure.
-import type { SnapshotProducer } from '../../../../storage/log/producers/producer-state.ts'
+import type { ProducerSeed } from '../../../../storage/log/producers/producer-state.ts'
 
 /**
  * A chunk is a sequence of whole batches within one `.log` object, normally of up to 4 MiB. It is the unit of reading:
@@ -31,7 +31,8 @@ export interface Aborted {
   readonly lastOffset: number
 }
 
-export interface RunIndex {
+/** The producer state is that at the run's end, for a replica that begins its log there. */
+export interface RunIndex extends ProducerSeed {
   /** The chunks are in the order of their offsets. */
   readonly chunks: readonly Chunk[]
   /**
@@ -39,8 +40,6 @@ export interface RunIndex {
    * needs no other index.
    */
   readonly aborted: readonly Aborted[]
-  /** The producer state at the run's end, for a replica that begins its log there. */
-  readonly producers: readonly SnapshotProducer[]
   /**
    * `endOffset` and `writtenMs` repeat the run's entry in the manifest, so that a repair can rebuild a lost manifest.
    * Earlier releases did not store them.

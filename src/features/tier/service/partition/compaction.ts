@@ -196,7 +196,7 @@ class GroupRewriter {
       crc32c: context.transfers.crc32c,
       // The local cleaner keeps each producer's last batch, even if it is empty, so that the producer state can be
       // rebuilt. Here each run's index has that state, so no batch has to stay for it.
-      producers: new Map(),
+      producers: null,
       aborted: { has: (producerId, offset) => isAborted(this.#currentIndex, producerId, offset) },
       hold: { keeps: (offset) => offset >= job.keptOffset },
     })
@@ -228,9 +228,12 @@ class GroupRewriter {
 
     // The new index lists no aborted transactions. Their records are gone, and their markers may be gone too. A
     // consumer that is told of such a transaction but never sees its marker would drop the producer's later records.
-    const { producers } = await reader.indexOf(lastRun)
+    const { producers, forgottenProducers } = await reader.indexOf(lastRun)
     const { endOffset, writtenMs } = lastRun
-    const newRun = await output.finish({ baseOffset, endOffset, writtenMs }, { aborted: [], producers })
+    const newRun = await output.finish(
+      { baseOffset, endOffset, writtenMs },
+      { aborted: [], producers, forgottenProducers },
+    )
     const { isPartial, lostOffsets } = lastRun
     return { ...newRun, ...(isPartial && { isPartial }), ...(lostOffsets && { lostOffsets }) }
   }

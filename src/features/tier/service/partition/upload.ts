@@ -15,9 +15,11 @@ import { BATCH_CRC_FROM, batchBaseOffset, batchCrc, batchLastOffset } from '../.
 import { emptyBatchAt } from '../../../../base/wire/record-batch-builder.ts'
 import { batchesIn } from '../../../../client/records.ts'
 import type { LogIdentity } from '../../../../storage/log/identity.ts'
+import type { ForgottenProducers } from '../../../../storage/log/producers/forgotten-producers.ts'
+import { ProducerState } from '../../../../storage/log/producers/producer-state.ts'
 import { producersAt } from '../../../../storage/log/read/producers-at.ts'
 import { readWholeBatches } from '../../../../storage/log/read/whole-batches.ts'
-import { snapshotOf } from '../../../../storage/log/segment/producer-snapshot.ts'
+import { seedOf } from '../../../../storage/log/segment/producer-snapshot.ts'
 import type { Run } from '../format/manifest.ts'
 import type { Aborted } from '../format/run-index.ts'
 import type { RunWriter, Transfers } from './run-writer.ts'
@@ -42,6 +44,8 @@ export interface Upload extends Span {
   readonly aborted: readonly Aborted[]
   /** Whether the log has any producer state. */
   readonly hasProducers: boolean
+  /** No snapshot has these. */
+  readonly forgottenProducers: ForgottenProducers
   /**
    * In a mirrored partition, the producers before this offset are the source cluster's: see
    * features/mirror/model/mirror.ts.
@@ -62,9 +66,9 @@ export async function uploadSegment(
 ): Promise<Run> {
   const { path, baseOffset, endOffset, aborted, localProducersFrom } = upload
   const { directory } = upload.identity
-  const producerState = upload.hasProducers
-    ? await producersAt({ disk, directory, crc32c, nowMs: clock.wallMs(), localProducersFrom }, endOffset, null)
-    : null
+  const source = { disk, directory, crc32c, nowMs: clock.wallMs(), localProducersFrom }
+  const producerState = (upload.hasProducers ? await producersAt(source, endOffset, null) : null) ?? new ProducerState()
+  producerState.addForgotten(upload.forgottenProducers)
 
   const file = await disk.open(path, 'read')
   const buffer = new Uint8Array(READ_BUFFER_BYTES)
@@ -93,8 +97,7 @@ export async function uploadSegment(
     }
 
     const writtenMs = Math.floor(await file.modifiedMs())
-    const producers = snapshotOf(producerState, null)
-    return await writer.finish({ baseOffset, endOffset, writtenMs }, { aborted, producers })
+    return await writer.finish({ baseOffset, endOffset, writtenMs }, { aborted, ...seedOf(producerState) })
   } finally {
     await file.close()
     freeNow(buffer)

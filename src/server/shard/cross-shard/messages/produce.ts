@@ -23,6 +23,8 @@ export class ProduceMessage implements Request {
   conditionOffset = 0
   conditionLength = -1
   connectionId = 0
+  /** It has 16 bits, and shares a word with `acks` and `apiVersion`. */
+  producerOwner = 0
 
   write(words: Int32Array, at: number): void {
     words[at] = PRODUCE
@@ -33,7 +35,7 @@ export class ProduceMessage implements Request {
     words[at + 5] = this.block
     words[at + 6] = this.offset
     words[at + 7] = this.length
-    words[at + 8] = (this.acks << 16) | this.apiVersion
+    words[at + 8] = (this.acks << 24) | (this.apiVersion << 16) | this.producerOwner
     words[at + 9] = this.conditionLength
     words[at + 10] = this.timeoutMs
     words[at + 11] = this.transactionalIdOffset
@@ -51,8 +53,9 @@ export class ProduceMessage implements Request {
     this.block = words[at + 5]!
     this.offset = words[at + 6]!
     this.length = words[at + 7]!
-    this.acks = words[at + 8]! >> 16
-    this.apiVersion = words[at + 8]! & 0xffff
+    this.acks = words[at + 8]! >> 24
+    this.apiVersion = (words[at + 8]! >> 16) & 0xff
+    this.producerOwner = words[at + 8]! & 0xffff
     this.conditionLength = words[at + 9]!
     this.timeoutMs = words[at + 10]!
     this.transactionalIdOffset = words[at + 11]!
