@@ -33,12 +33,15 @@ export class IdempotentIdentity implements Identity {
   }
 
   async prepare(writers: readonly PartitionWriter[]): Promise<void> {
-    if (this.#producer === null || this.#producer.producerEpoch === EPOCH_MAX)
+    const needsId = writers.some(({ queue }) => queue.needsId)
+    if (needsId || this.#producer === null || this.#producer.producerEpoch === EPOCH_MAX)
       this.#producer = await this.#router.atAny(this.#turn++, (broker) => initProducer(broker))
     else if (writers.some((writer) => this.#begun.has(writer)))
       this.#producer = { ...this.#producer, producerEpoch: this.#producer.producerEpoch + 1 }
     for (const writer of writers) {
       writer.queue.producer = this.#producer
+      writer.queue.mayChangeId = true
+      writer.queue.needsId = false
       this.#begun.add(writer)
     }
   }

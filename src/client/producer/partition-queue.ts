@@ -67,6 +67,10 @@ export function isTooLarge(errorCode: number): boolean {
 export class PartitionQueue<Batch extends Queued> {
   /** While it is null, the driver has to set one whose epoch this partition has not used. */
   producer: Producer | null = null
+  /** The driver can get another producer id, which it cannot within a transaction. */
+  mayChangeId = false
+  /** The leader has forgotten the producer, and refuses its id in every epoch. The driver resets this. */
+  needsId = false
   inFlightCount = 0
   readonly #results: QueueResults<Batch>
   #batches: Batch[] = []
@@ -140,8 +144,10 @@ export class PartitionQueue<Batch extends Queued> {
 
   #onError(batch: Batch, errorCode: number, endOffset: number, nowMs: number): void {
     this.#isRecovering = true
+    const isForgotten = this.mayChangeId && errorCode === ErrorCode.InvalidProducerIdMapping
+    this.needsId ||= isForgotten
     if (mayPass(errorCode)) this.#retryAtMs = nowMs + BACKOFF_MS
-    else if (STAMP_REJECTED.has(errorCode)) {
+    else if (isForgotten || STAMP_REJECTED.has(errorCode)) {
       this.#retryAtMs = nowMs + BACKOFF_MS
       this.#gap = batch.stamp
       this.#needsEpoch = true
