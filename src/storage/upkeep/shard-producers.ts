@@ -81,11 +81,11 @@ export class ShardProducers implements ProducerTally {
     this.#isAsking = false
   }
 
-  /** A log that arrives meanwhile is left out, because the shard that it comes from may have counted it. */
+  /** A log that moves, or arrives meanwhile, is left out, because another shard may have counted it. */
   async #visitLogs(visit: (log: PartitionLog) => void): Promise<void> {
     let visitedCount = 0
     for (const log of [...this.#options.logs()]) {
-      if (log.isClosed || log.producers === null) continue
+      if (log.isClosed || log.isMoving || log.producers === null) continue
       visitedCount += log.producers.size
       visit(log)
       if (visitedCount < PRODUCERS_PER_TURN) continue
