@@ -3,12 +3,15 @@
 //
 // With HOST_BUSY_MS, every thread seems to run all the time for that long, then to sleep for as long, and so on. A
 // broker's shards then begin, trade partitions and end, whatever its load is.
+//
+// With HOST_LOAD_TIMES, every thread seems to run that many times as long as it does, as under a higher load.
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 
 const cores = Number(process.env.HOST_CORES)
 const busyMs = Number(process.env.HOST_BUSY_MS ?? 0)
+const loadTimes = Number(process.env.HOST_LOAD_TIMES ?? 0)
 const [cpu] = os.cpus()
 
 os.availableParallelism = () => cores
@@ -23,7 +26,7 @@ function ranInWaves() {
 /** The time in which a thread has waited for one of this machine's cores would have been work on one of its own. */
 function ranOnOwnCore(schedstat) {
   const [ran, waited] = schedstat.split(' ').map(Number)
-  return ran + waited
+  return loadTimes > 0 ? ran * loadTimes : ran + waited
 }
 
 const { readFileSync } = fs
