@@ -16,7 +16,7 @@ import {
 import { Reader } from '../../../base/wire/reader.ts'
 import { Writer } from '../../../base/wire/writer.ts'
 import type { CoordinatorRecord } from '../contract.ts'
-import { openBytes } from '../record-bytes.ts'
+import { copyWritten, openBytes } from '../record-bytes.ts'
 import type { ClassicGroup } from './classic/group.ts'
 import type { GroupMember } from './classic/member.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
@@ -83,7 +83,7 @@ export function offsetRecord(group: string, { topic, partition, value }: OffsetW
   writer.rewind()
   writer.writeInt16(OFFSET_COMMIT_KEY)
   writeOffsetCommitKey(writer, 0, { group, topic, partition })
-  const key = writer.written().slice()
+  const key = copyWritten(writer)
   if (value === null) return { key, value: null }
   const expires = value.expireTimestampMs >= 0
   const version = expires ? EXPIRING_OFFSET_COMMIT_VERSION : OFFSET_COMMIT_VERSION
@@ -98,7 +98,7 @@ export function offsetRecord(group: string, { topic, partition, value }: OffsetW
     isOfKafkaClient: !expires && value.isOfKafkaClient,
     topicId: expires ? ZERO_UUID : value.topicId,
   })
-  return { key, value: writer.written().slice() }
+  return { key, value: copyWritten(writer) }
 }
 
 /** Encodes the group's current state with the given assignments. */
@@ -126,7 +126,7 @@ export function groupRecord(group: ClassicGroup, assignmentOf: (member: GroupMem
     })),
     isProvisional: group.isProvisional,
   })
-  return { key, value: writer.written().slice() }
+  return { key, value: copyWritten(writer) }
 }
 
 export function groupTombstone(groupId: string): CoordinatorRecord {
@@ -137,5 +137,5 @@ function groupKey(group: string): Uint8Array {
   writer.rewind()
   writer.writeInt16(GROUP_METADATA_KEY)
   writeGroupMetadataKey(writer, 0, { group })
-  return writer.written().slice()
+  return copyWritten(writer)
 }

@@ -11,7 +11,7 @@ import {
 } from '../../../base/wire/generated/share-state-records.ts'
 import { Reader } from '../../../base/wire/reader.ts'
 import { Writer } from '../../../base/wire/writer.ts'
-import { openBytes } from '../record-bytes.ts'
+import { copyWritten, openBytes } from '../record-bytes.ts'
 import type { SharePartitionKey } from './state-apis.ts'
 
 export const SNAPSHOT_KEY = 0
@@ -64,5 +64,5 @@ function encode<Value>(
   writer.rewind()
   writer.writeInt16(prefix)
   write(writer, VERSION, value)
-  return writer.written().slice()
+  return copyWritten(writer)
 }

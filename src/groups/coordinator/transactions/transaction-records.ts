@@ -10,7 +10,7 @@ import {
 import { Reader } from '../../../base/wire/reader.ts'
 import { Writer } from '../../../base/wire/writer.ts'
 import type { CoordinatorRecord } from '../contract.ts'
-import { openBytes } from '../record-bytes.ts'
+import { copyWritten, openBytes } from '../record-bytes.ts'
 import { NO_PARTITIONS, Status, type TransactionState } from './transaction-state.ts'
 
 const ID_KEY = 0
@@ -76,7 +76,7 @@ export function stateRecord(transactionalId: string, state: TransactionState, le
     nextProducerEpoch: -1,
     lastProducerEpoch: state.lastEpoch,
   })
-  return { key, value: writer.written().slice() }
+  return { key, value: copyWritten(writer) }
 }
 
 export function idTombstone(transactionalId: string): CoordinatorRecord {
@@ -87,5 +87,5 @@ function idKey(transactionalId: string): Uint8Array {
   writer.rewind()
   writer.writeInt16(ID_KEY)
   writeTransactionLogKey(writer, 0, { transactionalId })
-  return writer.written().slice()
+  return copyWritten(writer)
 }

@@ -2,7 +2,7 @@
 import type { Reader } from '../../../../base/wire/reader.ts'
 import { Writer } from '../../../../base/wire/writer.ts'
 import type { CoordinatorRecord } from '../../contract.ts'
-import { openBytes } from '../../record-bytes.ts'
+import { copyWritten, openBytes } from '../../record-bytes.ts'
 import type { MemberOf, ModernGroup } from './group.ts'
 
 /** The only version of these values. */
@@ -42,7 +42,7 @@ export function keyOf(type: number, ...names: readonly string[]): Uint8Array {
   writer.rewind()
   writer.writeInt16(type)
   for (const name of names) writer.writeString(name, false)
-  return writer.written().slice()
+  return copyWritten(writer)
 }
 
 export function recordOf<Value>(
@@ -53,5 +53,5 @@ export function recordOf<Value>(
   writer.rewind()
   writer.writeInt16(VERSION)
   write(writer, VERSION, value)
-  return { key, value: writer.written().slice() }
+  return { key, value: copyWritten(writer) }
 }
