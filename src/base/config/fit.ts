@@ -35,7 +35,7 @@ const SHARD_DATA_BYTES = 320 * MIB
 
 const NO_LIMIT = Number.POSITIVE_INFINITY
 
-/** These limits of a shard default to at most these fractions of its share of the memory. */
+/** These limits default to at most these fractions of a shard's memory, and the one for groups of the node's. */
 const PARTS = {
   'millrace.shard.request.bytes.max': 1 / 2,
   'millrace.shard.group.bytes.max': 1 / 4,
@@ -59,8 +59,7 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
   const arenaGiven = isUnset('millrace.arena.bytes') ? null : values['millrace.arena.bytes']
   const arenaWanted = arenaGiven ?? Math.max(values['millrace.arena.bytes'], arenaBytesFor(requestBytes, journalBytes))
   const shards = values['millrace.shards'] ?? defaultShards(machine, arenaWanted, report)
-  const directories = (values['log.dirs'] ?? values['log.dir']).length
-  const threads = Math.max(shards, directories)
+  const threads = Math.max(shards, (values['log.dirs'] ?? values['log.dir']).length)
 
   const { memoryBytes = Number.POSITIVE_INFINITY } = machine
   const memoryEach = (memoryBytes - PROCESS_BYTES) / threads
@@ -84,8 +83,6 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
 
   const partOf = (key: keyof typeof PARTS, bytes = memoryEach) =>
     isUnset(key) ? Math.min(values[key], Math.max(MIB, Math.floor(bytes * PARTS[key]))) : values[key]
-  // Only the shards that never end have coordinators, so their limit does not shrink with the number of cores.
-  const lasting = values['millrace.shards.gather.ms'] < 0 ? threads : directories
   const producersFitting = isUnset('millrace.producers.max') ? memoryBytes / MEMORY_BYTES_A_PRODUCER : NO_LIMIT
   return {
     'millrace.producers.max': Math.min(values['millrace.producers.max'], Math.floor(producersFitting)),
@@ -93,7 +90,7 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
     'millrace.arena.bytes': arenaBytes,
     'socket.request.max.bytes': requestBytesMax,
     'millrace.shard.request.bytes.max': partOf('millrace.shard.request.bytes.max'),
-    'millrace.shard.group.bytes.max': partOf('millrace.shard.group.bytes.max', (memoryEach * threads) / lasting),
+    'millrace.shard.group.bytes.max': partOf('millrace.shard.group.bytes.max', memoryEach * threads),
     'millrace.shard.index.bytes.max': partOf('millrace.shard.index.bytes.max'),
   }
 }

@@ -202,14 +202,14 @@ export const MILLRACE_DEFINITIONS = {
     default: '268435456',
     min: 1_048_576,
     documentation:
-      'The maximum memory of a shard with coordinators for groups, members and committed offsets. New ones are rejected at seven eighths of it, once their user has taken another 1/128.',
+      'The maximum memory of all shards together for groups, members and committed offsets. New ones are rejected at seven eighths of it, once their user has taken another 1/128.',
   },
   'millrace.shard.transaction.bytes.max': {
     type: 'LONG',
     default: '536870912',
     min: 1_048_576,
     documentation:
-      'The maximum memory of a shard with coordinators for transactional ids. Each counts as 208 bytes and its name. New ids are rejected at seven eighths of it, once their user has taken another 1/128.',
+      'The maximum memory of all shards together for transactional ids. Each counts as 208 bytes and its name. New ids are rejected at seven eighths of it, once their user has taken another 1/128.',
   },
   'millrace.producers.max': {
     type: 'INT',
@@ -231,7 +231,7 @@ export const MILLRACE_DEFINITIONS = {
     default: '268435456',
     min: 1_048_576,
     documentation:
-      'The maximum memory of a shard with coordinators for the states of share groups. New share partitions are rejected at seven eighths of it.',
+      'The maximum memory of all shards together for the states of share groups. New share partitions are rejected at seven eighths of it.',
   },
   'millrace.shard.index.bytes.max': {
     type: 'LONG',

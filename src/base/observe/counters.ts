@@ -120,6 +120,10 @@ export const COUNTER_NAMES = [
   'shareSessions',
   /** A gauge: see server/shard/changes/fill.ts. */
   'fill',
+  /** Gauges: the memory of the shard's coordinators. */
+  'groupBytes',
+  'transactionBytes',
+  'shareStateBytes',
   /** The partitions that the shard has given to other shards. */
   'partitionsMoved',
   /** These count the records of share groups. */

@@ -20,7 +20,17 @@ export interface CoordinatorMachine<Event, Effects> {
   nextDeadlineMs(): number
   /** Releases the machine's memory. No event follows. */
   close(): void
+
+  // A machine with these three goes to another shard with its partition. Any other is loaded there from its log.
+  /** Whether it waits for the result of no effect. Only then can it be copied. */
+  readonly isIdle?: boolean
+  copy?(): MachineCopy
+  /** Takes the place of `replay`. */
+  restore?(copy: MachineCopy): void
 }
+
+/** The whole state of a machine as plain data. Its times are valid on any thread, since all have one monotonic clock. */
+export type MachineCopy = object
 
 /** The events that every machine takes. */
 export type CoordinatorEvent =

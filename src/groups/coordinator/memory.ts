@@ -1,5 +1,5 @@
-// Accounts for the memory that coordinators take on a shard. Accounts nest: the shard's, then a machine's, then a
-// group's.
+// Accounts for the memory that coordinators take. Accounts nest: the shard's, then a machine's, then a group's. The
+// limit holds for all shards of the node together, so it does not depend on where the coordinators are.
 //
 // Owner: the shard. Loaded state is always accepted, and nothing is evicted. New state is rejected when memory is
 // short. A part is reserved so that existing state can still grow: a member that rejoins with a longer subscription, or
@@ -17,9 +17,16 @@ const RELIEF_PART = 3 / 4
 /** The overhead of a string or a typed array, including the objects that hold it. */
 export const VALUE_BYTES = 256
 
+/** The bytes that the coordinators of one kind take on all shards. */
+export interface NodeBytes {
+  add(bytes: number): void
+  total(): number
+}
+
 export class CoordinatorMemory {
   readonly #bytesMax: number
-  readonly #parent: CoordinatorMemory | null
+  /** A shard's account has the node's as its parent, or null if it has the limit to itself. */
+  readonly #parent: CoordinatorMemory | NodeBytes | null
   readonly #shard: CoordinatorMemory
   #heldBytes = 0
   /** Only the shard's account has a user and allowances. */
@@ -29,10 +36,10 @@ export class CoordinatorMemory {
   /** The shard's account calls it for the first user whom a shortage refuses. */
   onShortage: (user: string) => void = ignore
 
-  constructor(bytesMax: number, parent: CoordinatorMemory | null = null) {
+  constructor(bytesMax: number, parent: CoordinatorMemory | NodeBytes | null = null) {
     this.#bytesMax = bytesMax
     this.#parent = parent
-    this.#shard = parent === null ? this : parent.#shard
+    this.#shard = parent instanceof CoordinatorMemory ? parent.#shard : this
   }
 
   /** Returns a child account, whose bytes also count in this one. */
@@ -42,6 +49,11 @@ export class CoordinatorMemory {
 
   get heldBytes(): number {
     return this.#heldBytes
+  }
+
+  /** Returns the bytes that count against the limit. */
+  total(): number {
+    return this.#parent?.total() ?? this.#heldBytes
   }
 
   /** Names the principal whose request the present step serves, or null. */
@@ -64,7 +76,8 @@ export class CoordinatorMemory {
 
   #fits(bytes: number, totalBytes: number, part: number): boolean {
     if (bytes <= 0) return true
-    const neededBytes = this.#heldBytes + totalBytes
+    const heldBytes = this.total()
+    const neededBytes = heldBytes + totalBytes
     if (neededBytes <= this.#bytesMax * RELIEF_PART) {
       this.#takenByUser = null
       this.#hasRefused = false
@@ -75,7 +88,7 @@ export class CoordinatorMemory {
 
     const takenBytes = (this.#takenByUser?.get(user) ?? 0) + bytes
     if (neededBytes > this.#bytesMax || takenBytes > this.#bytesMax * ALLOWANCE_PART) {
-      if (!this.#hasRefused && this.#heldBytes > this.#bytesMax * RELIEF_PART) {
+      if (!this.#hasRefused && heldBytes > this.#bytesMax * RELIEF_PART) {
         this.#hasRefused = true
         this.onShortage(user)
       }

@@ -46,6 +46,10 @@ export class Turn<Effects extends CoordinatorEffects = CoordinatorEffects> {
     this.effects = effects
   }
 
+  get isIdle(): boolean {
+    return this.#unsettled.size === 0 && this.#calls.size === 0
+  }
+
   respond<Response>(token: Token<Response>, response: Unthrottled<NoInfer<Response>>): void {
     this.effects.respond(token, response)
   }

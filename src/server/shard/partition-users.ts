@@ -1,8 +1,6 @@
-// Stops and resumes the parts of a shard that use partitions, when those go to another shard. The partition of a
-// coordinator does that only to change its disk. The coordinator is then dropped here, and loaded again there.
+// Stops and resumes the parts of a shard that use partitions, when those go to another shard.
 //
 // Owner: the shard.
-import { TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import type { MovingPartitions } from './moving-partitions.ts'
 import type { ShardParts } from './shard-parts.ts'
@@ -20,19 +18,16 @@ export class PartitionUsers {
     this.#moving = moving
   }
 
-  /** Stops the appends and the coordinators. Resolves to the partitions that still have an append in flight. */
+  /** Stops the appends and the requests to coordinators. Resolves to the partitions that still have an append in flight. */
   hold(routes: readonly PartitionRoute[], waitMsMax: number): Promise<ReadonlySet<PartitionRoute>> {
-    const { coordination, replication, shareGroups } = this.#shard
+    const { replication, shareGroups } = this.#shard
     const busy = this.#moving.hold(routes, waitMsMax)
-    for (const route of routes) {
-      replication?.followers?.onMoving(route)
-      coordination.coordinators.partitionChanged(route.topic.image, route.partition)
-    }
+    for (const route of routes) replication?.followers?.onMoving(route)
     shareGroups.built?.shares.partitions.onMoving()
     return busy
   }
 
-  /** Waits for markers and the writes of queues. Resolves to the partitions whose logs nothing changes any more. */
+  /** Waits for the writes of coordinators and queues. Resolves to the partitions whose logs nothing changes any more. */
   async whenIdle(routes: readonly PartitionRoute[], waitMsMax: number): Promise<ReadonlySet<PartitionRoute>> {
     const { core, replication, features } = this.#shard
     await Promise.all(routes.map(({ log }) => log && features.whenIdle(log)))
@@ -44,11 +39,9 @@ export class PartitionUsers {
 
   /** The routes name their owners, whether or not those have changed. */
   resume(): void {
-    const { coordination, replication } = this.#shard
     const { routes } = this.#moving
     this.#moving.arrive()
-    replication?.followers?.onMoved(routes)
-    for (const { topic, partition } of routes) coordination.coordinators.partitionChanged(topic.image, partition)
+    this.#shard.replication?.followers?.onMoved(routes)
   }
 
   /** Takes a measurement of the partitions at a time when none of them is between two shards. */
@@ -62,13 +55,9 @@ export class PartitionUsers {
     }
   }
 
-  /**
-   * The next transaction coordinator has the same epoch, so nothing would fence a late marker of this one. That marker
-   * could end a later transaction of its producer.
-   */
   #isIdle(route: PartitionRoute): boolean {
     const { coordination, shareGroups } = this.#shard
-    if (route.topic.image.name === TRANSACTIONS_TOPIC) return !coordination.transactions.hasOrphanedMarkers
+    if (route.topic.isInternal) return coordination.coordinators.byHandle(route.handle)?.isIdle !== false
     return shareGroups.built?.shares.partitions.isWriting(route) !== true
   }
 }

@@ -11,6 +11,7 @@ export const LOST: Obstacle = { reason: 'a log directory has failed', isFinal: t
 export const FULL: Obstacle = { reason: 'the disk is full', isFinal: false }
 export const DAMAGED: Obstacle = { reason: 'the replica is damaged, and can move after its repair', isFinal: false }
 export const BUSY: Obstacle = { reason: 'other work on its files has to end', isFinal: false }
+export const WRITING: Obstacle = { reason: 'its transactions or jobs have writes in flight', isFinal: false }
 export const GROWING: Obstacle = { reason: 'its topic has to finish growing', isFinal: false }
 export const UNSETTLED: Obstacle = { reason: 'its leader or its in-sync replicas are changing, or lag', isFinal: false }
 export const UNCOMMITTED: Obstacle = {

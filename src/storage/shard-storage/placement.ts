@@ -6,8 +6,8 @@
 // following, so both kinds are spread by themselves. The controller's rotation would otherwise put every leader on the
 // same shard.
 //
-// A coordinator has state that its log lacks, such as a rebalance. So the partitions of internal topics go to shards
-// that never end, and stay there.
+// Most coordinators cannot move, because they have state that their log lacks, such as a rebalance. So the partitions
+// of internal topics go to shards that never end.
 
 import { assert } from '../../base/lib/assert.ts'
 import { withoutCase } from '../../base/lib/letter-case.ts'

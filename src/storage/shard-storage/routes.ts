@@ -32,8 +32,8 @@ export interface PartitionRoute {
   isPreferred: boolean
   /** Resolves when a moving partition has reached its new shard. Null unless it is moving. */
   moved: Promise<void> | null
-  /** The number of batches in flight from this shard to the owning shard. */
-  appendsInFlight: number
+  /** The batches in flight from this shard to the owning one, and its requests to the partition's coordinator. */
+  callsInFlight: number
   /** The log, on the owning shard and from its first use on: see `logOf`. */
   log: PartitionLog | null
 }
@@ -189,7 +189,7 @@ export class Routes {
       placement: 'elsewhere',
       isPreferred: false,
       moved: null,
-      appendsInFlight: 0,
+      callsInFlight: 0,
       log: null,
     }
     this.#place(route, image)

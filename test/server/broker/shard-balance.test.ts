@@ -16,7 +16,7 @@ const LIGHT_MS = 10_000
 const alone = (...ran: number[]) => ran.map((share) => ({ ...NO_LOAD, ran: share }))
 const filled = (...fills: number[]) => fills.map((fill) => ({ ...NO_LOAD, fill }))
 const weighed = (...weights: number[]) =>
-  weights.map((weight, partition) => ({ topicId: 't', partition, isInternal: false, weight, bulk: 0 }))
+  weights.map((weight, partition) => ({ topicId: 't', partition, isInternal: false, isFixed: false, weight, bulk: 0 }))
 
 /** Measures once a second, and returns the first plan that changes something, with its time. */
 function firstPlan(loads: readonly ShardLoad[], countMax = 8, balance = new ShardBalance(LIGHT_MS), fromMs = 0) {
@@ -130,17 +130,32 @@ test('a spread evens out two shards, and counts the load that the other already 
 
 test("a coordinator's partition stays, and the others make room for its load", () => {
   const [coordinated, ...others] = weighed(6, 3, 2, 1)
-  const moved = partitionsToMove(0.9, 0, [{ ...coordinated!, isInternal: true }, ...others])
+  const moved = partitionsToMove(0.9, 0, [{ ...coordinated!, isFixed: true }, ...others])
   expect(moved).toEqual(others)
 })
 
 test('the shards of the next doublings are launched only for a load that may need them', () => {
   const after = (loads: readonly ShardLoad[], countMax = 16) => countAhead(firstPlan(loads)!, loads, countMax)
-  expect([after(filled(0.5)), after(alone(1)), after(alone(0.7, 0.7)), after(alone(1, 1)), after(alone(1, 1), 5)]).toEqual([2, 4, 8, 16, 5])
+  expect([
+    after(filled(0.5)),
+    after(alone(1)),
+    after(alone(0.7, 0.7)),
+    after(alone(1, 1)),
+    after(alone(1, 1), 5),
+  ]).toEqual([2, 4, 8, 16, 5])
   expect(after(alone(1, 0.1))).toBe(2)
 })
 
-test('a round has as many partitions as its bulk allows, and at least one', () => {
-  const rounds = roundsOf([0.5, 0.5, 0.1, 3, 0.2, 0.7].map((bulk) => ({ bulk })))
-  expect(rounds.map((round) => round.map(({ bulk }) => bulk))).toEqual([[0.5, 0.5], [0.1], [3], [0.2, 0.7]])
+test('a round gives each taker as many partitions as their bulk allows, and has coordinators or others', () => {
+  const move = (bulk: number, to = 1, isInternal = false) => ({
+    topicId: 't',
+    partition: 0,
+    from: 0,
+    to,
+    bulk,
+    isInternal,
+  })
+  const moves = [...[0.5, 0.5, 0.1, 3, 0.2].map((bulk) => move(bulk)), move(0.3, 1, true), move(0.9, 2), move(0.8, 2)]
+  const bulks = roundsOf(moves).map((round) => round.map(({ bulk }) => bulk))
+  expect(bulks).toEqual([[0.5, 0.5, 0.9], [0.1, 0.8], [3], [0.2], [0.3]])
 })

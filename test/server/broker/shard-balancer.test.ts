@@ -24,7 +24,7 @@ function node({ room = 8, failures = 0, countMax = 2, checkpointMs = 0 } = {}) {
     let atMs = time.nowMs
     const weigh = async () =>
       owners.flatMap((owner, partition) =>
-        owner === index ? { topicId: 't', partition, isInternal: false, weight: 1, bulk: 0.1 } : [],
+        owner === index ? { topicId: 't', partition, isInternal: false, isFixed: false, weight: 1, bulk: 0.1 } : [],
       )
     return {
       threadTimes: () => {

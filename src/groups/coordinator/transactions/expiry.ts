@@ -29,9 +29,14 @@ export class Expiry {
     this.#options = options
   }
 
-  start(): void {
+  /** The time of the next pass, or of the next slice of this one. */
+  get dueMs(): number {
+    return this.#timer.dueMs
+  }
+
+  start(dueMs = this.#turn.nowMs + this.#options.settings.expirationIntervalMs): void {
     this.#remaining = null
-    this.#turn.schedule(this.#timer, this.#options.settings.expirationIntervalMs)
+    this.#turn.schedule(this.#timer, dueMs - this.#turn.nowMs)
   }
 
   #scanSlice(): void {

@@ -39,6 +39,10 @@ export class Markers {
     this.#options = options
   }
 
+  get isIdle(): boolean {
+    return this.#byId.size === 0 && this.#unwritten.length === 0
+  }
+
   /** Sends the markers of an id whose Prepare… record is in the log. */
   send(id: string): void {
     const state = this.#ids.find(id)!

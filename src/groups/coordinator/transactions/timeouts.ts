@@ -22,14 +22,13 @@ export class Timeouts {
     this.#settings = settings
   }
 
-  /** Runs after the load. */
-  start(): void {
-    this.#ids.dateLoaded()
-    this.#schedule()
+  /** The time of the next check. */
+  get dueMs(): number {
+    return this.#timer.dueMs
   }
 
-  #schedule(): void {
-    this.#turn.schedule(this.#timer, this.#settings.timeoutIntervalMs)
+  start(dueMs = this.#turn.nowMs + this.#settings.timeoutIntervalMs): void {
+    this.#turn.schedule(this.#timer, dueMs - this.#turn.nowMs)
   }
 
   #onCheck(): void {
@@ -39,6 +38,6 @@ export class Timeouts {
       // If the abort fails, the next check retries.
       if (isOver && !this.#ids.isBusy(id)) this.#endings.fence(id, () => {})
     }
-    this.#schedule()
+    this.start()
   }
 }

@@ -33,6 +33,8 @@ import { readStateRecord } from './transaction-records.ts'
 import { isPrepared } from './transaction-state.ts'
 import { TransactionalIds } from './transactional-ids.ts'
 
+type TransactionsCopy = ReturnType<TransactionMachine['copy']>
+
 export class TransactionMachine implements CoordinatorMachine<TransactionEvent, TransactionEffects> {
   readonly #turn = new Turn<TransactionEffects>()
   readonly #options: TransactionMachineOptions
@@ -43,6 +45,8 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
   readonly #expiry: Expiry
   /** Whether the whole ISR has the loaded records. */
   #isCommitted = true
+  /** When the timers of the machine on the last shard were due. It is null for a machine that is loaded. */
+  #dueMs: TransactionsCopy['dueMs'] | null = null
   readonly #handlers = new Handlers()
 
   constructor(options: TransactionMachineOptions) {
@@ -134,6 +138,23 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
     this.#options.memory.end()
   }
 
+  get idCount(): number {
+    return this.#ids.count
+  }
+
+  get isIdle(): boolean {
+    return this.#isCommitted && this.#turn.isIdle && this.#markers.isIdle
+  }
+
+  copy() {
+    return { ids: this.#ids.copy(), dueMs: { timeouts: this.#timeouts.dueMs, expiry: this.#expiry.dueMs } }
+  }
+
+  restore({ ids, dueMs }: TransactionsCopy): void {
+    this.#ids.restore(ids)
+    this.#dueMs = dueMs
+  }
+
   #onRequest(event: RequestEvent): void {
     if (this.#isCommitted) this.#handlers.dispatch(event)
     else this.#turn.whenSettled(() => this.#onRequest(event))
@@ -152,8 +173,9 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
 
   /** Starts the timers, and resumes every transaction that was ending. */
   #resume(): void {
-    this.#timeouts.start()
-    this.#expiry.start()
+    if (this.#dueMs === null) this.#ids.dateLoaded()
+    this.#timeouts.start(this.#dueMs?.timeouts)
+    this.#expiry.start(this.#dueMs?.expiry)
     for (const [id, state] of this.#ids.all()) if (isPrepared(state)) this.#markers.send(id)
   }
 }

@@ -44,6 +44,21 @@ export class TransactionalIds {
     return this.#states.entries()
   }
 
+  get count(): number {
+    return this.#states.size
+  }
+
+  /** No id may be busy. */
+  copy() {
+    return { states: this.#states, openSinceMs: this.openSinceMs, undated: this.#undated }
+  }
+
+  restore({ states, openSinceMs, undated }: ReturnType<TransactionalIds['copy']>): void {
+    for (const [id, state] of states) this.set(id, state)
+    for (const [id, sinceMs] of openSinceMs) this.openSinceMs.set(id, sinceMs)
+    for (const id of undated) this.#undated.add(id)
+  }
+
   /** Runs after the load. Only the wall clock can tell how long the loaded transactions have been open. */
   dateLoaded(): void {
     const { nowMs, wallMs } = this.#turn

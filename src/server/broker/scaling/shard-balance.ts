@@ -8,7 +8,7 @@
 // Invariant: a shard that has gathered is not full, and two that have shared a full one are not light together. So no
 //            partition moves back and forth.
 
-import type { WeighedPartition } from '../../shard/changes/changing-shard.ts'
+import type { PartitionMove, WeighedPartition } from '../../shard/changes/changing-shard.ts'
 
 /**
  * These are shares of a core. Shards are light if together they run for less than LIGHT_MAX. A shard is full if it runs
@@ -174,7 +174,7 @@ function sumOf(loads: readonly ShardLoad[], by: Spread['by']): number {
 
 /**
  * Returns the partitions that leave a shard with the load `from` for one with the load `to`. It takes the heaviest
- * first, and gives each to the shard with less. The partitions of coordinators stay.
+ * first, and gives each to the shard with less. The fixed ones stay.
  */
 export function partitionsToMove(
   from: number,
@@ -182,9 +182,9 @@ export function partitionsToMove(
   partitions: readonly WeighedPartition[],
 ): WeighedPartition[] {
   const share = from / partitions.reduce((sum, { weight }) => sum + weight, 0)
-  let lead = partitions.reduce((sum, { weight, isInternal }) => sum + (isInternal ? weight * share : 0), -to)
+  let lead = partitions.reduce((sum, { weight, isFixed }) => sum + (isFixed ? weight * share : 0), -to)
   return partitions
-    .filter(({ isInternal }) => !isInternal)
+    .filter(({ isFixed }) => !isFixed)
     .toSorted((a, b) => b.weight - a.weight)
     .filter(({ weight }) => {
       // The full shard wins a tie, so a single busy partition stays.
@@ -194,17 +194,28 @@ export function partitionsToMove(
     })
 }
 
-/** Cuts a list of partitions into the rounds in which they move. Producers wait for all partitions of a round. */
-export function roundsOf<Partition extends Pick<WeighedPartition, 'bulk'>>(all: readonly Partition[]): Partition[][] {
-  const rounds: Partition[][] = []
-  let bulk = Number.POSITIVE_INFINITY
-  for (const partition of all) {
-    bulk += partition.bulk
-    if (bulk > 1) {
-      rounds.push([])
-      bulk = partition.bulk
+export type PlannedMove = PartitionMove & Pick<WeighedPartition, 'bulk' | 'isInternal'>
+
+/**
+ * Returns the rounds in which the partitions move. Clients wait for a whole round, so it gives each taker a limited
+ * bulk. A coordinator must send its markers before it moves, so no partition that could get one is in its round.
+ */
+export function roundsOf(moves: readonly PlannedMove[]): PlannedMove[][] {
+  return [...Map.groupBy(moves, ({ isInternal }) => isInternal).values()].flatMap((alike) => {
+    const rounds: PlannedMove[][] = []
+    for (const ofTaker of Map.groupBy(alike, ({ to }) => to).values()) {
+      let round = -1
+      let bulk = Number.POSITIVE_INFINITY
+      for (const move of ofTaker) {
+        bulk += move.bulk
+        if (bulk > 1) {
+          round++
+          bulk = move.bulk
+        }
+        rounds[round] ??= []
+        rounds[round]!.push(move)
+      }
     }
-    rounds.at(-1)!.push(partition)
-  }
-  return rounds
+    return rounds
+  })
 }

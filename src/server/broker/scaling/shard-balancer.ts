@@ -14,6 +14,7 @@ import {
   isFull,
   isStarved,
   NO_LOAD,
+  type PlannedMove,
   partitionsToMove,
   roundsOf,
   ShardBalance,
@@ -55,8 +56,6 @@ export interface ShardBalancerOptions {
   readonly lightMsMin: number
   readonly log: Log
 }
-
-type PlannedMove = PartitionMove & Pick<WeighedPartition, 'bulk'>
 
 export class ShardBalancer {
   readonly #options: ShardBalancerOptions
@@ -196,16 +195,14 @@ export class ShardBalancer {
     if (shards.length > 0) log.info({ shards }, 'shards have ended')
   }
 
-  /** The takers work side by side, each on one round at a time. Resolves to the shards that have given a partition. */
+  /** Resolves to the shards that have given a partition. */
   async #move(planned: readonly PlannedMove[], loads: readonly ShardLoad[], how: 'spread' | 'gathered') {
     const { clock, scaler, log } = this.#options
     const startedMs = clock.nowMs()
-    const byTaker = Array.from(Map.groupBy(planned, ({ to }) => to).values(), roundsOf)
     const moved: PartitionMove[] = []
     let obstacle: Obstacle | null = null
-    for (let round = 0; !this.#isClosed && clock.nowMs() < startedMs + MOVING_MS_MAX; round++) {
-      const moves = byTaker.flatMap((rounds) => rounds[round] ?? [])
-      if (moves.length === 0) break
+    for (const moves of roundsOf(planned)) {
+      if (this.#isClosed || clock.nowMs() >= startedMs + MOVING_MS_MAX) break
       const obstacles = await scaler.move(moves, loads.some(isStarved) ? STARVED_PATIENCE : 1)
       moved.push(...moves.filter((_, i) => obstacles[i] === null))
       obstacle ??= obstacles.find((each) => each !== null) ?? null
@@ -223,5 +220,12 @@ export class ShardBalancer {
 }
 
 function movesOf(partitions: readonly WeighedPartition[], from: number, to: number): PlannedMove[] {
-  return partitions.map(({ topicId, partition, bulk }) => ({ topicId, partition, bulk, from, to }))
+  return partitions.map(({ topicId, partition, bulk, isInternal }) => ({
+    topicId,
+    partition,
+    bulk,
+    isInternal,
+    from,
+    to,
+  }))
 }

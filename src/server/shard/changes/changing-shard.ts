@@ -6,6 +6,7 @@
 
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ImageCopy } from '../../../cluster/metadata/image.ts'
+import type { MachineCopy } from '../../../groups/coordinator/contract.ts'
 import type { MovedLog } from '../../../storage/log/moved-log.ts'
 import type { MovedFiles } from '../../../storage/shard-storage/log-moves.ts'
 import type { Obstacle } from '../../../storage/shard-storage/obstacles.ts'
@@ -23,8 +24,9 @@ export interface WeighedPartition extends OwnedPartition {
   readonly weight: number
   /** Its share of what one move should carry. */
   readonly bulk: number
-  /** Such a partition has a coordinator, and stays on its shard. */
   readonly isInternal: boolean
+  /** No spread may move it, because of its coordinator. */
+  readonly isFixed: boolean
 }
 
 export interface PartitionMove extends OwnedPartition {
@@ -37,6 +39,7 @@ export interface FrozenPartition {
   /** It is null if the partition has no log. */
   readonly log: MovedLog | null
   readonly queues: readonly MovedQueue[]
+  readonly coordinator: MachineCopy | null
 }
 
 export interface MovingShard {
@@ -56,7 +59,7 @@ export interface MovingShard {
   freezePartitions(moves: readonly PartitionMove[]): Promise<(FrozenPartition | Obstacle)[]>
   /** A taker opens the logs, and makes their rows durable. */
   takePartitions(frozen: readonly FrozenPartition[]): Promise<Obstacle | null>
-  /** A giver closes the logs, and a taker begins to accept appends. Until both have, no shard may send any. */
+  /** Givers and takers end or begin to serve their partitions. Until all have, no shard may send anything to those. */
   switchPartitions(taken: readonly PartitionMove[]): Promise<void>
   /** Every shard routes those partitions to their takers, and resumes its appends. A giver then removes its rows. */
   endMoves(taken: readonly PartitionMove[]): Promise<void>

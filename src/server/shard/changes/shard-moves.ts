@@ -4,11 +4,11 @@
 // Owner: the shard. It takes part in one move at a time, which may have many partitions.
 
 import { COUNTER } from '../../../base/observe/counters.ts'
+import type { MachineCopy } from '../../../groups/coordinator/contract.ts'
 import type { MovedLog } from '../../../storage/log/moved-log.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { MovedFiles } from '../../../storage/shard-storage/log-moves.ts'
 import {
-  BUSY,
   DAMAGED,
   GONE,
   GROWING,
@@ -16,6 +16,7 @@ import {
   type Obstacle,
   UNCOMMITTED,
   UNSETTLED,
+  WRITING,
 } from '../../../storage/shard-storage/obstacles.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { PartitionUsers } from '../partition-users.ts'
@@ -30,8 +31,9 @@ interface Held {
   readonly move: PartitionMove
   /** The log that this shard has frozen. */
   frozen: PartitionLog | null
-  /** The queues that have no driver at the moment. Whichever shard has the partition in the end resumes them. */
+  /** Whichever shard has the partition in the end resumes these two. */
   queues: readonly MovedQueue[]
+  coordinator: MachineCopy | null
 }
 
 export class ShardMoves implements MovingShard {
@@ -87,7 +89,7 @@ export class ShardMoves implements MovingShard {
       // The metadata may have changed since the move was planned.
       if (route?.placement !== 'here' || route.shard !== move.from) return GONE
       if (this.#isServing && this.shard.features.pins(route)) return GROWING
-      this.#held.set(route, { route, move, frozen: null, queues: [] })
+      this.#held.set(route, { route, move, frozen: null, queues: [], coordinator: null })
       return null
     })
     if (!this.#isServing) return obstacles
@@ -96,14 +98,17 @@ export class ShardMoves implements MovingShard {
   }
 
   freezePartitions(moves: readonly PartitionMove[]): Promise<(FrozenPartition | Obstacle)[]> {
-    const { logs } = this.shard
+    const { logs, coordination } = this.shard
     const all = moves.map((move) => this.#heldOf(move))
     const routes = all.map(({ route }) => route)
     const freeze = async () => {
       const idle = this.#isServing ? await this.#users.whenIdle(routes, this.#waitMsMax) : null
-      const obstacles = routes.map((route) => idle && (idle.has(route) ? logs.moves.obstacleOf(route) : BUSY))
+      const obstacles = routes.map((route) => idle && (idle.has(route) ? logs.moves.obstacleOf(route) : WRITING))
       const leaving = all.filter((_, i) => obstacles[i] === null)
-      for (const held of leaving) held.frozen = held.route.log
+      for (const held of leaving) {
+        held.frozen = held.route.log
+        held.coordinator = coordination.coordinators.takeAlong(held.route)
+      }
       const results = new Map(leaving.map((held) => [held, held.frozen === null ? this.#giveWithoutLog(held) : null]))
       const frozen = leaving.filter((held) => held.frozen !== null)
       const described = await logs.moves.freeze(
@@ -120,11 +125,11 @@ export class ShardMoves implements MovingShard {
   }
 
   /** The route changes at once, because any request could open an empty log here. */
-  #giveWithoutLog({ route, move }: Held): FrozenPartition | Obstacle {
+  #giveWithoutLog({ route, move, coordinator }: Held): FrozenPartition | Obstacle {
     const { logs, replication } = this.shard
     if (replication?.emptyPartitions.giveUp(route) === false) return UNSETTLED
     logs.manager.handOver(route, move.to)
-    return { move, log: null, queues: [] }
+    return { move, log: null, queues: [], coordinator }
   }
 
   #withQueues(held: Held, log: MovedLog): FrozenPartition | Obstacle {
@@ -132,18 +137,17 @@ export class ShardMoves implements MovingShard {
     // A reader may have found damage meanwhile, whose repair goes on here.
     if (this.#isServing && held.frozen!.damage !== null) return DAMAGED
     const queues = shareGroups === null ? [] : shareGroups.shares.partitions.takeAlong(held.route)
-    if (queues === null) return BUSY
+    if (queues === null) return WRITING
     held.queues = queues
-    return { move: held.move, log, queues }
+    return { move: held.move, log, queues, coordinator: held.coordinator }
   }
 
   takePartitions(all: readonly FrozenPartition[]): Promise<Obstacle | null> {
     const { logs, routes } = this.shard
     const take = async () => {
       const moved = new Map<PartitionRoute, MovedLog>()
-      for (const { move, log, queues } of all) {
-        const held = this.#heldOf(move)
-        held.queues = queues
+      for (const { move, log, queues, coordinator } of all) {
+        const held = Object.assign(this.#heldOf(move), { queues, coordinator })
         if (log === null) routes.move(held.route, move.to)
         else moved.set(held.route, log)
       }
@@ -155,35 +159,38 @@ export class ShardMoves implements MovingShard {
   }
 
   async switchPartitions(taken: readonly PartitionMove[]): Promise<void> {
-    const { core, logs, counters, features } = this.shard
-    for (const { route, move, frozen } of taken.map((each) => this.#heldOf(each))) {
-      if (move.from !== core.shardIndex) continue
-      counters.add(COUNTER.partitionsMoved, 1)
-      if (frozen !== null) logs.moves.give(route, move.to, this.#files)
-    }
+    const { core, logs, counters, features, shareGroups, coordination } = this.shard
     for (const log of this.#arrived) {
       log.endMove()
       features.onArrived(log)
     }
+    for (const [{ route, move, frozen, queues, coordinator }, owner] of this.#owners(taken)) {
+      if (owner === core.shardIndex) {
+        core.routes.move(route, owner)
+        if (frozen !== null) logs.moves.thaw(frozen)
+        for (const queue of queues) shareGroups.get().shares.partitions.resume(route, queue)
+        coordination.coordinators.partitionChanged(route.topic.image, route.partition, coordinator)
+      } else if (move.from === core.shardIndex) {
+        counters.add(COUNTER.partitionsMoved, 1)
+        if (frozen !== null) logs.moves.give(route, owner, this.#files)
+      } else if (route.log !== null) {
+        // This taker's directory has failed since it opened the log.
+        logs.manager.handOver(route, owner)
+      }
+    }
   }
 
   async endMoves(taken: readonly PartitionMove[]): Promise<void> {
-    const { core, logs, routes, shareGroups } = this.shard
-    const moved = new Set(taken.map((move) => this.#heldOf(move)))
-    for (const held of this.#held.values()) {
-      const { route, move, frozen, queues } = held
-      const owner = moved.has(held) ? move.to : move.from
-      // A taker whose directory has failed may have opened the log.
-      if (owner !== core.shardIndex && route.log !== null) logs.manager.handOver(route, owner)
+    const { logs, routes } = this.shard
+    const given: PartitionLog[] = []
+    for (const [{ route, move, frozen }, owner] of this.#owners(taken)) {
       routes.move(route, owner)
-      if (moved.has(held) && this.#files === 'copied') routes.vacate(route, move.from)
-      if (owner !== core.shardIndex) continue
-      if (frozen !== null) logs.moves.thaw(frozen)
-      for (const queue of queues) shareGroups.get().shares.partitions.resume(route, queue)
+      if (owner === move.from) continue
+      if (this.#files === 'copied') routes.vacate(route, move.from)
+      if (frozen !== null) given.push(frozen)
     }
     this.#held.clear()
     this.#users.resume()
-    const given = [...moved].flatMap(({ frozen }) => frozen ?? [])
     await this.unlessLost(() => logs.moves.release(given, this.#files), undefined)
   }
 
@@ -201,6 +208,12 @@ export class ShardMoves implements MovingShard {
   /** Displaced partitions move before anything uses them, in whatever state recovery has left them. */
   get #isServing(): boolean {
     return this.#files !== 'displaced'
+  }
+
+  /** Returns each partition that is held, with the shard that has it after these moves. */
+  #owners(taken: readonly PartitionMove[]): [Held, number][] {
+    const moved = new Set(taken.map((move) => this.#heldOf(move)))
+    return Array.from(this.#held.values(), (held) => [held, moved.has(held) ? held.move.to : held.move.from])
   }
 
   #heldOf(move: PartitionMove): Held {

@@ -3,6 +3,8 @@
 // Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the
 // client's version. The response lends its bytes too. These messages take no credits, because some wait for minutes.
 // Each request gets exactly one response message, even if it is cancelled.
+//
+// While a partition moves, new requests wait here, and the move waits for those in flight.
 
 import type { Pieces } from '../../../base/memory/pieces.ts'
 import type { Caller } from '../../../base/model/caller.ts'
@@ -124,11 +126,15 @@ export class CoordinatorRequests {
       codec: Codec<Request, Response>,
       request: Request,
     ): Promise<CoordinatorResult<Response>> =>
+      route?.moved?.then(() => sendTo(route, codec, request)) ??
       new Promise((resolve) => {
+        const awaited = waitsForOthers(codec) ? undefined : route
         const onResponse = (response: unknown, error: ErrorCode) => {
           call.onGone = null
+          if (awaited) awaited.callsInFlight--
           resolve(response === null ? { response, error } : { response: response as Response, error: null })
         }
+        if (awaited) awaited.callsInFlight++
         const cancel = this.#send({ onResponse }, route, codec, apiVersion, caller, request)
         if (cancel !== null && waitsForOthers(codec)) call.onGone = cancel
       })

@@ -18,6 +18,7 @@ import type {
   CoordinatorEvent,
   CoordinatorMachine,
   CoordinatorRecord,
+  MachineCopy,
   MetadataEvent,
   TransactionProducer,
 } from '../../../groups/coordinator/contract.ts'
@@ -99,6 +100,22 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
 
   get isAppending(): boolean {
     return this.#appending.length > 0
+  }
+
+  /** Whether it has no effect in flight that the next coordinator of its partition would have to know of. */
+  get isIdle(): boolean {
+    return !this.isAppending && this.#machine.isIdle !== false
+  }
+
+  /** Returns null if the next coordinator has to load the log. It must be idle, and is closed afterwards. */
+  copy(): MachineCopy | null {
+    return (this.isReady && this.#machine.copy?.()) || null
+  }
+
+  /** Takes the place of the load. */
+  resume(copy: MachineCopy): void {
+    this.#machine.restore!(copy)
+    this.open()
   }
 
   protected get isReady(): boolean {

@@ -12,6 +12,7 @@ import type { Uuid } from '../../../base/model/uuid.ts'
 import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
+import type { MachineCopy } from '../../../groups/coordinator/contract.ts'
 import type { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { LogRecords } from '../../../storage/log/read/log-records.ts'
@@ -120,11 +121,18 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     this.partitionChanged(topic, partition)
   }
 
-  partitionChanged({ name, topicId }: TopicImage, partition: number): void {
+  partitionChanged({ name, topicId }: TopicImage, partition: number, copy: MachineCopy | null = null): void {
     if (!this.#isOpen) return
     const kind = this.#options.kinds.find(({ topic }) => topic === name)
     const route = kind && this.#options.routes.topicById(topicId)?.partitions[partition]
-    if (route !== undefined) this.#coordinateIfLed(kind!, route)
+    if (route !== undefined) this.#coordinateIfLed(kind!, route, copy)
+  }
+
+  /** Closes the idle coordinator of a partition that moves. Its next shard passes the result to `partitionChanged`. */
+  takeAlong({ handle }: PartitionRoute): MachineCopy | null {
+    const copy = this.byHandle(handle)?.copy()
+    if (copy !== undefined) this.#remove(handle)
+    return copy ?? null
   }
 
   /** A coordinator that could not read its partition tries again when that is repaired. */
@@ -209,12 +217,11 @@ export class Coordinators implements CoordinatorHost, ImageListener {
    * A group coordinator survives into the next leader epoch. If epochs were skipped, another leader may have written,
    * so it reloads.
    */
-  #coordinateIfLed(kind: CoordinatorKind, route: PartitionRoute): void {
+  #coordinateIfLed(kind: CoordinatorKind, route: PartitionRoute, copy: MachineCopy | null = null): void {
     const { shardIndex, nodeId } = this.#options
     const { handle, topic, partition, shard, placement, log } = route
     const { leader, leaderEpoch } = topic.image.partitions[partition]!
-    // A move to another disk is like a change of leader: the next shard loads the coordinator from the log.
-    const isLed = shard === shardIndex && placement === 'here' && leader === nodeId && route.moved === null
+    const isLed = shard === shardIndex && placement === 'here' && leader === nodeId
     const known = this.#byHandle.get(handle)
     const epochsPassed = known === undefined ? 0 : leaderEpoch - known.leaderEpoch
     if (isLed && known !== undefined && epochsPassed <= (kind.hasEpoch ? 0 : 1)) {
@@ -225,7 +232,8 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     if (!isLed) return
     const coordinator = kind.create(route, this, kind.memory.part())
     this.#byHandle.set(handle, { kind, coordinator, leaderEpoch })
-    if (log === null || log.endOffset === 0) coordinator.open()
+    if (copy !== null) coordinator.resume(copy)
+    else if (log === null || log.endOffset === 0) coordinator.open()
     else this.#load(kind, coordinator, log)
   }
 

@@ -8,7 +8,7 @@ import type { Clock, Random } from '../../../base/lib/env.ts'
 import { OFFSETS_TOPIC } from '../../../base/model/ids.ts'
 import { EARLIEST } from '../../../base/model/offset-marks.ts'
 import type { RebalanceCause } from '../../../base/model/rebalance-causes.ts'
-import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
+import { COUNTER } from '../../../base/observe/counters.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
@@ -17,7 +17,7 @@ import type { CommittedPosition, GroupMachineOptions, GroupSize } from '../../..
 import { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
 import { HeartbeatPace } from '../../../groups/coordinator/groups/modern/pace.ts'
 import type { NewGroupPolicy } from '../../../groups/coordinator/groups/policy.ts'
-import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
+import type { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { shortened } from '../../api/errors.ts'
 import { LeaderOffsets, type LeaderOffsetsOptions } from '../inter-broker/leader-offsets.ts'
@@ -27,19 +27,23 @@ import { GroupCoordinator, type GroupServices } from './group-coordinator.ts'
 import { groupSettings } from './group-settings.ts'
 import { ImageTopics } from './group-topics.ts'
 import { HistoryTopic, type HistoryTopicOptions } from './history-topic.ts'
+import { type NodeMemoryOptions, nodeMemory } from './node-memory.ts'
 
 /** A longer prefix, in characters, is omitted, because the member id must still fit into a string of the protocol. */
 const MEMBER_PREFIX_MAX = 1024
 const MEMORY_USED_UP = 'the memory for groups is used up: delete groups, or raise millrace.shard.group.bytes.max'
 
-export interface GroupCoordinatorsOptions extends HistoryTopicOptions, GroupServices, LeaderOffsetsOptions {
+export interface GroupCoordinatorsOptions
+  extends HistoryTopicOptions,
+    GroupServices,
+    LeaderOffsetsOptions,
+    NodeMemoryOptions {
   image: ImageView
   settings: Settings
   settingsOf: (topic: string) => TopicSettings
   /** Decides which topics a regular expression may match. If omitted, all. */
   authorizer?: Authorizer | undefined
   groupPolicies: readonly NewGroupPolicy[]
-  counters: Pick<Counters, 'add'>
   clock: Clock
   random: Random
   /** Returns the wall-clock time, following a jump of the clock only as far as it is trusted. */
@@ -71,7 +75,7 @@ export class GroupCoordinators implements CoordinatorKind {
     }
     this.#options = options
     this.loadBytesMax = settings['offsets.load.buffer.size']
-    this.memory = new CoordinatorMemory(settings['millrace.shard.group.bytes.max'])
+    this.memory = nodeMemory(options, COUNTER.groupBytes, settings['millrace.shard.group.bytes.max'])
     this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
     this.memory.onShortage = (principal) => log.warn({ principal }, MEMORY_USED_UP)
     const historyTopic = settings['millrace.rebalance.history.topic']

@@ -6,18 +6,20 @@
 import type { Settings } from '../../../base/config/settings.ts'
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { SHARE_STATE_TOPIC } from '../../../base/model/ids.ts'
+import { COUNTER } from '../../../base/observe/counters.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { CoordinatorEvent } from '../../../groups/coordinator/contract.ts'
-import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
+import type { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { ShareStateEffects, StartedPartition } from '../../../groups/coordinator/share/contract.ts'
 import { ShareStateMachine } from '../../../groups/coordinator/share/share-state-machine.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { CallOwner } from '../../api/owner-calls.ts'
 import { batchBytesMaxOf, Coordinator, type CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
+import { type NodeMemoryOptions, nodeMemory } from './node-memory.ts'
 
-export interface ShareCoordinatorsOptions {
+export interface ShareCoordinatorsOptions extends NodeMemoryOptions {
   image: ImageView
   settings: Settings
   settingsOf: (topic: string) => TopicSettings
@@ -37,7 +39,7 @@ export class ShareCoordinators implements CoordinatorKind {
   constructor(options: ShareCoordinatorsOptions) {
     this.#options = options
     this.loadBytesMax = options.settings['share.coordinator.load.buffer.size']
-    this.memory = new CoordinatorMemory(options.settings['millrace.shard.share.state.bytes.max'])
+    this.memory = nodeMemory(options, COUNTER.shareStateBytes, options.settings['millrace.shard.share.state.bytes.max'])
   }
 
   create(route: PartitionRoute, host: CoordinatorHost, memory: CoordinatorMemory): ShareCoordinator {

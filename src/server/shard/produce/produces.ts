@@ -366,7 +366,7 @@ export class Produces implements ProduceContext {
     const forwarded = this.#forwarded.take()
     forwarded.call = call
     forwarded.route = route
-    route.appendsInFlight++
+    route.callsInFlight++
     forwarded.resultIndex = resultIndex
     const request = this.#request
     request.ticket = channels.issueTicket(route.shard, forwarded)
@@ -418,7 +418,7 @@ class ForwardedProduce implements Requester {
     const { resultIndex, call } = this
     const { error, baseOffset, appendTimeMs, logStartOffset } = this.#result.read(words, at)
     const { block } = call!
-    this.route!.appendsInFlight--
+    this.route!.callsInFlight--
     this.call = null
     this.route = null
     this.#pool.give(this)

@@ -7,19 +7,21 @@ import { coordinatorPartition } from '../../../base/model/coordinator-partition.
 import { errorName } from '../../../base/model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../base/model/ids.ts'
 import { isRetiredProducerId } from '../../../base/model/producer-ids.ts'
+import { COUNTER } from '../../../base/observe/counters.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
-import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
+import type { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { RejectedMarker } from '../../../groups/coordinator/transactions/contract.ts'
 import { TransactionMachine } from '../../../groups/coordinator/transactions/transaction-machine.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { CoordinatorHost } from '../coordinators/coordinator.ts'
 import type { CoordinatorKind } from '../coordinators/coordinators.ts'
+import { type NodeMemoryOptions, nodeMemory } from '../coordinators/node-memory.ts'
 import { TransactionCoordinator, type TransactionServices } from './transaction-coordinator.ts'
 
 const MEMORY_USED_UP = 'the memory for transactional ids is used up: raise millrace.shard.transaction.bytes.max'
 
-export interface TransactionCoordinatorsOptions {
+export interface TransactionCoordinatorsOptions extends NodeMemoryOptions {
   image: ImageView
   settings: Settings
   services: TransactionServices
@@ -42,13 +44,13 @@ export class TransactionCoordinators implements CoordinatorKind {
     const { settings } = options
     this.#options = options
     this.loadBytesMax = settings['transaction.state.log.load.buffer.size']
-    this.memory = new CoordinatorMemory(settings['millrace.shard.transaction.bytes.max'])
+    this.memory = nodeMemory(options, COUNTER.transactionBytes, settings['millrace.shard.transaction.bytes.max'])
     this.memory.onShortage = (principal) => options.log.warn({ principal }, MEMORY_USED_UP)
   }
 
-  /** The memory of the transactional ids. */
-  get heldBytes(): number {
-    return this.memory.heldBytes
+  /** Returns the number of ids that the partition's coordinator has here. */
+  idCountOf(route: PartitionRoute): number {
+    return this.#machines.entries().find(([coordinator]) => coordinator.route === route)?.[1].idCount ?? 0
   }
 
   get isAppending(): boolean {

@@ -49,6 +49,8 @@ export class Transactions {
     this.coordinators = new TransactionCoordinators({
       image,
       settings,
+      counters: options.counters,
+      totals: options.totals,
       services: {
         takeProducerId,
         sync: (...args) => syncs.sync(...args),
@@ -79,11 +81,6 @@ export class Transactions {
   /** Whether markers or coordinator records are in flight. A rejected marker does not count. */
   get areEnding(): boolean {
     return this.#markers.isBusy || this.coordinators.isAppending
-  }
-
-  /** Whether a marker is in flight whose coordinator has closed. */
-  get hasOrphanedMarkers(): boolean {
-    return this.#markers.hasOrphans
   }
 
   /** Returns when `run` is due at the latest, or Infinity. */
