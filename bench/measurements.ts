@@ -28,7 +28,6 @@ export const MEASUREMENTS: readonly Measurement[] = [
   { name: 'tables', command: ['tables.ts', '--keep'] },
   { name: 'shards', command: ['shards.ts', '--keep'] },
   { name: 'cores', command: ['cores.ts', '--keep'] },
-  { name: 'shard-changes', command: ['shard-changes.ts', '--keep'] },
   { name: 'spread', command: ['spread.ts', '--keep'] },
   { name: 'scale-idle', command: ['scale/idle.ts', '--keep'] },
   { name: 'scale-partitions', command: ['scale/partitions.ts', '--keep'] },

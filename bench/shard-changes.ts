@@ -1,9 +1,10 @@
 // Do clients notice when shards begin and end, and how soon does a sudden load get its shards?
 //
-//   node bench/shard-changes.ts [--only waits,surge] [--samples 3] [--release DIRECTORY] [--small] [--keep]
+//   node bench/shard-changes.ts [--only waits,surge] [--samples 3] [--release DIRECTORY] [--small]
 //
-// A preload makes Node.js report more cores. For the waits it also makes the threads seem busy and idle in turns, so the
-// load is light, and what clients wait for is the change. For the surge a thread's wait for a core counts as work.
+// A preload makes Node.js report more cores. For the waits it also makes the threads seem busy and idle in turns, so
+// the load is light, and what clients wait for is the change. For the surge a thread's wait for a core counts as
+// work.
 import { rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -18,7 +19,7 @@ import { onHostWith } from '../test/kit/large-host.ts'
 import { until } from '../test/kit/until.ts'
 import { writeEvents } from './compare/everyday.ts'
 import { describeMachine } from './compare/machine.ts'
-import { keepPage, machineLines, say, tableHead, tableRow } from './compare/page.ts'
+import { machineLines, say, tableHead, tableRow } from './compare/page.ts'
 import { spreadOf, spreadText } from './compare/statistics.ts'
 import { runLoad } from './load/generator.ts'
 
@@ -28,7 +29,6 @@ const { values: given } = parseArgs({
     samples: { type: 'string', default: '3' },
     release: { type: 'string' },
     small: { type: 'boolean', default: false },
-    keep: { type: 'boolean', default: false },
   },
 })
 const samples = given.small ? 1 : Number(given.samples)
@@ -59,7 +59,6 @@ if (given.only.includes('surge')) {
   say(tableRow(`${SURGE_SHARDS} shards`, ...columnsOf(all)), '')
 }
 say(...machineLines(describeMachine(root)))
-if (given.keep && !given.small) keepPage('shard-changes')
 process.exit()
 
 function columnsOf(rows: readonly number[][]): string[] {
@@ -166,10 +165,6 @@ async function surge(name: string): Promise<number[]> {
   const startedMs = Date.now()
   await runLoad({ ...load, seconds: SURGE_SECONDS })
   await broker.kill()
-  if (process.env.SHOW)
-    for (const line of broker.log.split('\n'))
-      if (/shard|load is/.test(line) && /main/.test(line))
-        console.log(Date.parse(JSON.parse(line).time) - startedMs, line.slice(60))
   rmSync(join(root, name), { recursive: true })
   const last = SURGE_SHARDS - 1
   const lines = [

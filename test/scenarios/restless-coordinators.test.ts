@@ -1,4 +1,4 @@
-// Shards begin and end, busy transaction coordinators move between them, and neither their clients nor a scrape can tell.
+// Shards begin and end, transaction coordinators move, and neither their clients nor a scrape can tell.
 import { expect, onTestFinished, test } from 'vitest'
 import { endTxnApi } from '../../src/base/wire/generated/26-end-txn.ts'
 import { startBroker } from '../kit/broker-process.ts'

@@ -29,7 +29,7 @@ export interface CoordinatorMachine<Event, Effects> {
   restore?(copy: MachineCopy): void
 }
 
-/** The whole state of a machine as plain data. Its times are valid on any thread, since all have one monotonic clock. */
+/** The whole state of a machine as plain data. All threads have one monotonic clock, so its times stay valid. */
 export type MachineCopy = object
 
 /** The events that every machine takes. */

@@ -18,7 +18,7 @@ export class PartitionUsers {
     this.#moving = moving
   }
 
-  /** Stops the appends and the requests to coordinators. Resolves to the partitions that still have an append in flight. */
+  /** Stops the appends and the requests to coordinators. Resolves to the partitions that still have one in flight. */
   hold(routes: readonly PartitionRoute[], waitMsMax: number): Promise<ReadonlySet<PartitionRoute>> {
     const { replication, shareGroups } = this.#shard
     const busy = this.#moving.hold(routes, waitMsMax)
@@ -27,7 +27,7 @@ export class PartitionUsers {
     return busy
   }
 
-  /** Waits for the writes of coordinators and queues. Resolves to the partitions whose logs nothing changes any more. */
+  /** Waits for the writes of coordinators and queues. Resolves to the partitions whose logs stand still. */
   async whenIdle(routes: readonly PartitionRoute[], waitMsMax: number): Promise<ReadonlySet<PartitionRoute>> {
     const { core, replication, features } = this.#shard
     await Promise.all(routes.map(({ log }) => log && features.whenIdle(log)))

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { subscribedTopicsOf } from '../../../src/base/wire/consumer-protocol.ts'
 import { rebalanceBytes } from '../../../src/groups/coordinator/groups/history.ts'
+import { CoordinatorMemory } from '../../../src/groups/coordinator/memory.ts'
 import { Random } from '../../kit/random.ts'
 import { Bench, bytes, subscription } from './harness.ts'
 
@@ -248,4 +249,14 @@ test('a commit of many partitions takes from the allowance only what it adds', (
   const offsets = Object.fromEntries(Array.from({ length: 5 }, (_, partition) => [partition, 1]))
   expect(bench.commitErrors(bench.commit(offsets))).toEqual(Array(5).fill(ErrorCode.None))
   expect(bench.memory.heldBytes).toBeLessThanOrEqual(NEW_STATE_MAX + ALLOWANCE)
+})
+
+test('the shards of a node share one limit', () => {
+  let nodeBytes = 0
+  const node = { add: (bytes: number) => void (nodeBytes += bytes), total: () => nodeBytes }
+  const [one, other] = [0, 1].map(() => new CoordinatorMemory(FULL, node).part())
+  one!.add(NEW_STATE_MAX - 100)
+  expect([other!.hasRoomFor(100), other!.hasRoomFor(101)]).toEqual([true, false])
+  one!.end()
+  expect(other!.hasRoomFor(NEW_STATE_MAX)).toBe(true)
 })

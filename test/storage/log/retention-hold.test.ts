@@ -157,3 +157,12 @@ describe('tombstones', () => {
     expect([hold.bytes, hold.usedShare(1500)]).toEqual([0, 0])
   })
 })
+
+test("a hold's time goes on when its log moves to another shard", () => {
+  const { log, hold, look } = stage({ ms: 1000 })
+  expect(look(0)).toEqual([0, 0])
+  const moved = new RetentionHold(log)
+  moved.resume(structuredClone(hold.copy()))
+  expect(moved.release(expiredCount(log, OLD), 999).count).toBe(0)
+  expect(moved.release(expiredCount(log, OLD), 1000).count).toBe(5)
+})

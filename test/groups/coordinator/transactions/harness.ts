@@ -81,8 +81,13 @@ export class Bench {
     return this.#machine
   }
 
-  /** Starts a new machine from the log. */
-  restart(areCommitted = true): void {
+  /** Goes on with a copy of the machine, as another shard does. */
+  move(): void {
+    this.restart(true, structuredClone(this.#machine.copy()))
+  }
+
+  /** Starts a new machine from the log, unless it gets a copy. */
+  restart(areCommitted = true, copy?: ReturnType<TransactionMachine['copy']>): void {
     this.#pending = []
     this.markers.length = 0
     this.memory = new CoordinatorMemory(this.#bytesMax)
@@ -103,7 +108,8 @@ export class Bench {
       onMarkerRejected: (rejected) => this.rejected.push(rejected),
       trustedMs: () => this.wallMs - this.jumpMs,
     })
-    for (const { key, value } of this.log) this.#machine.replay(key, value)
+    if (copy !== undefined) this.#machine.restore(copy)
+    else for (const { key, value } of this.log) this.#machine.replay(key, value)
     this.#machine.loaded(this.nowMs, this.wallMs, this.#effects, areCommitted)
     this.#settle()
   }
