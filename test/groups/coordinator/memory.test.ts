@@ -252,9 +252,10 @@ test('a commit of many partitions takes from the allowance only what it adds', (
 })
 
 test('the shards of a node share one limit', () => {
-  let nodeBytes = 0
-  const node = { add: (bytes: number) => void (nodeBytes += bytes), total: () => nodeBytes }
-  const [one, other] = [0, 1].map(() => new CoordinatorMemory(FULL, node).part())
+  const node = new CoordinatorMemory(FULL)
+  const [one, other] = [0, 1].map(() =>
+    new CoordinatorMemory(FULL, { add: (bytes) => node.add(bytes), total: () => node.heldBytes }).part(),
+  )
   one!.add(NEW_STATE_MAX - 100)
   expect([other!.hasRoomFor(100), other!.hasRoomFor(101)]).toEqual([true, false])
   one!.end()
