@@ -28,7 +28,7 @@ export function hasJumped(nextProducerId: number): boolean {
   return nextProducerId >= MIRROR_RANGES.start
 }
 
-/** Returns whether the id is a low one in a cluster that has jumped, so that no new producer should get it. */
+/** Returns whether the id is a low one in a cluster that has jumped, where it may come from another site. */
 export function isRetiredProducerId(producerId: number, nextProducerId: number): boolean {
   return hasJumped(nextProducerId) && !isInSiteRange(producerId)
 }

@@ -182,13 +182,14 @@ export class PartitionLog extends LogGaps {
     baseSequence: number,
     recordCount: number,
     isTransactional: boolean,
+    owner?: number,
   ): number {
     if (producerId < 0) return SEQUENCE_OK
     // Clients retry after this error, the oldest batch first. A transaction's verification keeps its batches in order.
     if (baseSequence > 0 && !isTransactional && this.#awaitsFirstBatchOf(producerId))
       return ErrorCode.NotLeaderOrFollower
     if (this.producers === null) return SEQUENCE_OK
-    const verdict = this.producers.check(producerId, epoch, baseSequence, recordCount, isTransactional)
+    const verdict = this.producers.check(producerId, epoch, baseSequence, recordCount, isTransactional, owner)
     // A producer with an open transaction may not write records outside it.
     if (!isTransactional && verdict === SEQUENCE_OK && this.transactions?.isOpen(producerId)) {
       return ErrorCode.InvalidTxnState

@@ -40,6 +40,11 @@ async function runJobs(client: Client, partition: number, firstId: number): Prom
   expect(offsets.filter((offset) => offset < 0)).toEqual([])
 }
 
+async function newId(client: Client): Promise<number> {
+  const request = { transactionalId: null, transactionTimeoutMs: 0, producerId: -1, producerEpoch: -1 }
+  return (await client.call(initProducerIdApi, { ...request, enable2Pc: false, keepPreparedTxn: false })).producerId
+}
+
 function total(broker: TestBroker, name: CounterName): number {
   return broker.counters.reduce((sum, ofThread) => sum + ofThread[name], 0)
 }
@@ -106,9 +111,7 @@ test("millrace's own producer takes a new id when a partition refuses its old on
   await topic.send({ value: 'first' }, { partition: 0 })
 
   const client = await broker.connect()
-  const request = { transactionalId: null, transactionTimeoutMs: 0, producerId: -1, producerEpoch: -1 }
-  const next = await client.call(initProducerIdApi, { ...request, enable2Pc: false, keepPreparedTxn: false })
-  await send(client, 1, next.producerId - 1)
+  await send(client, 1, (await newId(client)) - 1)
   await runJobs(client, 1, 1000)
   await withinLimit(broker)
   expect(await topic.send({ value: 'second' }, { partition: 1 })).toMatchObject({ offset: 301 })
@@ -132,4 +135,17 @@ test('a follower forgets too, and refuses the retry when it has become the leade
   onTestFinished(() => client.close())
   await until(async () => (await send(client, 0, 1299)) === 300)
   expect([await send(client, 0, 1), await send(client, 0, 2000)]).toEqual([REFUSED, 301])
+})
+
+test('a quiet broker gives up a block of ids that the others have left far behind', async () => {
+  const cluster = await SmallCluster.start({})
+  onTestFinished(() => cluster.close())
+  const quiet = await Client.connect(cluster.portOf(1))
+  onTestFinished(() => quiet.close())
+  const busy = await Client.connect(cluster.portOf(2))
+  onTestFinished(() => busy.close())
+  const first = await newId(quiet)
+  const others = await Promise.all(Array.from({ length: 6000 }, () => newId(busy)))
+  expect(Math.min(...others)).toBeGreaterThan(first)
+  await until(async () => (await newId(quiet)) > Math.max(...others))
 })

@@ -60,6 +60,7 @@ test('a forgotten producer goes on with its next batch, and its earlier ones sta
     SEQUENCE_OK,
     ErrorCode.OutOfOrderSequenceNumber,
   ])
+  expect(state.check(7, 1, 0, 1)).toBe(PRODUCER_FORGOTTEN)
 })
 
 test('retries are refused from before a wrap of the sequences, and from an older epoch', () => {
@@ -82,8 +83,21 @@ test('an open transaction keeps its producer, and an ended one goes with it', ()
   for (const id of [1, 2]) write(id)
   state.forget(new Map([[NO_OWNER, 0]]), transactions)
   expect([state.check(1, 0, 0, 1, true), transactions.isOpen(1)]).toEqual([SEQUENCE_DUPLICATE, true])
-  expect([state.check(2, 0, 0, 1, true), transactions.producer(2)]).toEqual([PRODUCER_FORGOTTEN, undefined])
-  expect(state.check(2, 1, 0, 1, true)).toBe(SEQUENCE_OK)
+  expect([state.epochOf(2), transactions.producer(2)]).toEqual([-1, undefined])
+})
+
+test('a transaction is served although its id lies among forgotten ones with higher epochs', () => {
+  const { state, write, keep } = play()
+  for (let id = 0; id < 400; id += 2) write(id, 3, NO_OWNER, 9)
+  keep(0)
+  expect([state.check(1, 2, 0, 1, false), state.check(1, 2, 0, 1, true)]).toEqual([PRODUCER_FORGOTTEN, SEQUENCE_OK])
+})
+
+test("a user's first batch is served although its id lies among another user's forgotten ones", () => {
+  const { state, write, keep } = play()
+  for (let id = 0; id < 400; id += 2) write(id, 0, ALICE)
+  keep(0, ALICE)
+  expect([ALICE, BOB].map((owner) => state.check(1, 0, 0, 1, false, owner))).toEqual([PRODUCER_FORGOTTEN, SEQUENCE_OK])
 })
 
 test('forgotten producers expire as others do', () => {
@@ -124,7 +138,7 @@ test.each<[string, (state: ProducerState) => ProducerState]>([
   for (const id of [2, 3, 4]) write(id, 0, ALICE)
   keep(2, ALICE)
   const later = pass(state)
-  expect([1, 2, 3].map((id) => later.check(id, 0, 0, 1))).toEqual([
+  expect([1, 2, 3].map((id) => later.check(id, 0, 0, 1, false, ALICE))).toEqual([
     SEQUENCE_DUPLICATE,
     PRODUCER_FORGOTTEN,
     SEQUENCE_DUPLICATE,
@@ -194,7 +208,10 @@ test('a partition makes room by itself, and its tally follows until it is closed
   const total = LIMITS.partitionProducersMax + 2
   for (let id = 0; id < total; id++) log.trackProducers().record(id, 0, 0, 1, id, 0, 0, 0, id === 0 ? BOB : ALICE)
   expect(counts).toEqual({ producers: log.producers!.size, forgotten: total - log.producers!.size })
-  expect([0, 1].map((id) => log.checkSequence(id, 0, 0, 1, false))).toEqual([SEQUENCE_DUPLICATE, PRODUCER_FORGOTTEN])
+  expect([0, 1].map((id) => log.checkSequence(id, 0, 0, 1, false, ALICE))).toEqual([
+    SEQUENCE_DUPLICATE,
+    PRODUCER_FORGOTTEN,
+  ])
   log.close(ErrorCode.NotLeaderOrFollower)
   expect(counts.producers).toBe(0)
 })

@@ -9,10 +9,9 @@ import type { Env } from '../../../base/lib/env.ts'
 import type { Calls } from '../../../base/lib/thread-calls.ts'
 import { NO_DAMAGE } from '../../../base/model/damage.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
-import { isRetiredProducerId } from '../../../base/model/producer-ids.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
 import type { ApiError } from '../../../cluster/controller/commands.ts'
-import { type Allocate, ProducerIdPool } from '../../../cluster/controller/producer-id-pool.ts'
+import { type Allocate, isStaleProducerId, ProducerIdPool } from '../../../cluster/controller/producer-id-pool.ts'
 import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
 import type { ChangeVotersResponse } from '../../../cluster/raft/machine/quorum-messages.ts'
 import { NotLeaderError } from '../../../cluster/raft/proposals.ts'
@@ -86,7 +85,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     clusterId,
     submit: plane.submit.bind(plane),
     newUuid: () => randomUuid((count) => env.random.bytes(count)),
-    producerIds: new ProducerIdPool(allocateProducerIds, (id) => isRetiredProducerId(id, plane.image.nextProducerId)),
+    producerIds: new ProducerIdPool(allocateProducerIds, (id) => isStaleProducerId(id, plane.image)),
     brokerConfigs: describeSettings(settings),
     internalTopics: internalTopics(settings, () => plane.image.brokers.count),
     quorum: () => plane.quorum.describe(),

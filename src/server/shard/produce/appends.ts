@@ -62,7 +62,7 @@ import type { Decompressions } from './decompressions.ts'
 import type { Recompressions } from './recompressions.ts'
 import { checkSegmentCount } from './segment-count.ts'
 import { checkSiteSequence, mayComeFromOtherSite } from './site-sequences.ts'
-import { ABORTABLE_FROM, type TransactionVerifications } from './transaction-verification.ts'
+import type { TransactionVerifications } from './transaction-verification.ts'
 import { ValidatedBatch } from './validated-batch.ts'
 
 const RUNS_PER_CALL = 4096
@@ -249,7 +249,7 @@ export class Appends {
     if (error !== ErrorCode.None) return error
     error = this.#checkProducer(log, batch)
     if (error === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
-    if (error === PRODUCER_FORGOTTEN) return this.#refuseForgotten(batch)
+    if (error === PRODUCER_FORGOTTEN) return this.#refuseForgotten()
     if (error === ErrorCode.None) error = checkSegmentCount(log, batch, this)
     if (error === ErrorCode.None && append.condition !== null) error = this.#options.judge(log, batch, append.condition)
     if (error === ErrorCode.None && hasPolicies) error = accept(log, batch)
@@ -310,14 +310,15 @@ export class Appends {
   /** Checks the producer's epoch, sequence and transaction. Returns what `PartitionLog.checkSequence` does. */
   #checkProducer(log: PartitionLog, batch: ValidatedBatch): number {
     const { verifications, image, arenas, native } = this.#options
-    const { append, producerId, producerEpoch, baseSequence, isTransactional } = batch
+    const { append, producerId, producerEpoch, baseSequence, recordCount, isTransactional } = batch
+    const owner = append.producerOwner
     let verdict = SEQUENCE_OK
     if (append.marker !== null) verdict = validateMarker(log, append.marker)
     else if (append.isInternal)
       verdict = producerEpoch < lastEpochOf(log, producerId) ? ErrorCode.InvalidProducerEpoch : SEQUENCE_OK
     else if (mayComeFromOtherSite(log, producerId, image.nextProducerId))
       verdict = checkSiteSequence(append, arenas[append.arena]!, native.crc32c)
-    else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, batch.recordCount, isTransactional)
+    else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, recordCount, isTransactional, owner)
     // A producer recovers from INVALID_PRODUCER_EPOCH, but not from the error for an ended transaction, so the former
     // takes precedence.
     if (!isTransactional || verdict === SEQUENCE_DUPLICATE || verdict === ErrorCode.InvalidProducerEpoch) return verdict
@@ -327,11 +328,11 @@ export class Appends {
 
   /**
    * Clients send a batch again in a new epoch after UNKNOWN_PRODUCER_ID and OUT_OF_ORDER_SEQUENCE_NUMBER, which would
-   * store it twice. After these errors they give it up.
+   * store it twice. After this error they give it up.
    */
-  #refuseForgotten({ isTransactional, apiVersion }: ValidatedBatch): number {
+  #refuseForgotten(): number {
     this.#options.counters.add(COUNTER.forgottenProducerBatches, 1)
-    return isTransactional && apiVersion >= ABORTABLE_FROM ? ErrorCode.TransactionAbortable : FORGOTTEN_PRODUCER
+    return FORGOTTEN_PRODUCER
   }
 
   /** Puts the batch at the log's end, notes its producer, and writes its offset and time into its bytes. */

@@ -70,7 +70,7 @@ export function checkSiteSequence(append: Append, arena: ArenaView, crc32c: Crc3
     return PRODUCER_FORGOTTEN
   }
 
-  const verdict = log.checkSequence(producerId, epoch, baseSequence, recordCount, isTransactional)
+  const verdict = log.checkSequence(producerId, epoch, baseSequence, recordCount, isTransactional, append.producerOwner)
   if (!mayBeShared || !CONFLICTS.includes(verdict)) return verdict
 
   const producers = log.producers!

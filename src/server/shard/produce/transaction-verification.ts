@@ -23,7 +23,7 @@ import type { VerificationRequests } from './verification-requests.ts'
  * themselves.
  */
 const ADDS_FROM = 12
-export const ABORTABLE_FROM = 11
+const ABORTABLE_FROM = 11
 /**
  * The previous transaction is often still ending when the next one begins, and a retry here is cheaper than one by the
  * client. Usually only two fsyncs remain, so the first backoff is short. It doubles up to the limit.

@@ -2,11 +2,12 @@
 // may be a retry of theirs.
 //
 // Pure. It is a sorted list of disjoint ranges of ids. Each has the highest epoch and the highest base sequence of its
-// producers, and the time of their last write. Consecutive ids that have written alike share a range without any loss.
-// When there are too many ranges, neighbours are joined, and the ids between them count as forgotten too. The list
-// never changes: each function returns a new one.
+// producers, the time of their last write, and their owners. Consecutive ids that have written alike share a range
+// without any loss. When there are too many ranges, neighbours are joined, and the ids between them count as forgotten
+// too, but only for those owners. The list never changes: each function returns a new one.
 //
 // Invariant: a batch that `mayRepeat` has once refused stays refused until its range expires.
+import { NO_OWNER } from './producer-shares.ts'
 import { SEQUENCE_LIMIT } from './producer-table.ts'
 
 export type ForgottenProducers = Float64Array
@@ -17,7 +18,9 @@ const EPOCH = 2
 /** It is -1 if the producers have no batch in their epochs. */
 const SEQUENCE = 3
 const LAST_WRITE_MS = 4
-export const RANGE_NUMBERS = 5
+/** It is the union of `bitsOf` each owner. */
+const OWNERS = 5
+export const RANGE_NUMBERS = 6
 
 export const NONE_FORGOTTEN: ForgottenProducers = new Float64Array(0)
 
@@ -29,6 +32,7 @@ export function setProducer(
   epoch: number,
   baseSequenceMax: number,
   lastWriteMs: number,
+  owner: number,
 ): void {
   const at = position * RANGE_NUMBERS
   ranges[at + FIRST_ID] = producerId
@@ -36,18 +40,24 @@ export function setProducer(
   ranges[at + EPOCH] = epoch
   ranges[at + SEQUENCE] = baseSequenceMax
   ranges[at + LAST_WRITE_MS] = lastWriteMs
+  ranges[at + OWNERS] = bitsOf(owner)
+}
+
+/** A producer without a known owner may be anybody's, so it has all bits. */
+function bitsOf(owner: number): number {
+  return owner === NO_OWNER ? 0x7fffffff : (1 << (owner % 16)) | (0x10000 << ((owner >> 4) % 15))
 }
 
 /**
  * Whether the log may have this batch already. After an error, Java's producer raises its own epoch and sends its other
- * batches again from sequence 0. So a higher epoch clears only a transactional batch, whose earlier copy was aborted.
+ * batches again from sequence 0. So a higher epoch does not clear a batch.
  */
 export function mayRepeat(
   ranges: ForgottenProducers,
   producerId: number,
   epoch: number,
   baseSequence: number,
-  isTransactional: boolean,
+  owner: number,
 ): boolean {
   let low = 0
   let high = ranges.length / RANGE_NUMBERS
@@ -58,8 +68,9 @@ export function mayRepeat(
   }
   const at = low * RANGE_NUMBERS
   if (at === ranges.length || ranges[at + FIRST_ID]! > producerId) return false
-  if (epoch < ranges[at + EPOCH]!) return true
-  return baseSequence <= ranges[at + SEQUENCE]! && !(isTransactional && epoch > ranges[at + EPOCH]!)
+  const bits = bitsOf(owner)
+  if ((ranges[at + OWNERS]! & bits) !== bits) return false
+  return epoch < ranges[at + EPOCH]! || baseSequence <= ranges[at + SEQUENCE]!
 }
 
 /** Returns the same list if no range has its last write before `beforeMs`. */
@@ -91,9 +102,10 @@ export function joined(one: ForgottenProducers, other: ForgottenProducers, range
   for (let i = 0; i < costs.length; i++) {
     const at = (i + 1) * RANGE_NUMBERS
     if (costs[i]! < costMax || (costs[i] === costMax && tiesLeft-- > 0)) {
-      for (let field = LAST_ID; field < RANGE_NUMBERS; field++) {
+      for (let field = LAST_ID; field < OWNERS; field++) {
         ranges[last + field] = Math.max(ranges[last + field]!, ranges[at + field]!)
       }
+      ranges[last + OWNERS]! |= ranges[at + OWNERS]!
     } else {
       last += RANGE_NUMBERS
       for (let field = 0; field < RANGE_NUMBERS; field++) ranges[last + field] = ranges[at + field]!
@@ -119,9 +131,10 @@ function unionOf(one: ForgottenProducers, other: ForgottenProducers): ForgottenP
     )
     union[end + FIRST_ID] = Math.min(oneStart, otherStart)
     union[end + LAST_ID] = lastId
-    for (let field = EPOCH; field < RANGE_NUMBERS; field++) {
+    for (let field = EPOCH; field < OWNERS; field++) {
       union[end + field] = Math.max(isInOne ? one[i + field]! : -1, isInOther ? other[j + field]! : -1)
     }
+    union[end + OWNERS] = (isInOne ? one[i + OWNERS]! : 0) | (isInOther ? other[j + OWNERS]! : 0)
     // A client may send an id beyond 2^53, for which `lastId + 1` would not be the next one.
     nextId = Math.min(isInOne ? one[i + LAST_ID]! + 1 : oneStart, isInOther ? other[j + LAST_ID]! + 1 : otherStart)
     if (isInOne && one[i + LAST_ID] === lastId) i += RANGE_NUMBERS

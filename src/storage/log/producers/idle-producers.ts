@@ -42,7 +42,8 @@ export function rangesOf(table: ProducerTable, producers: readonly number[]): Fo
   for (let i = 0; i < ids.length; i++) {
     const producer = table.find(ids[i]!)
     const sequence = baseSequenceMaxOf(table, producer)
-    setProducer(ranges, i, ids[i]!, table.epochOf(producer), sequence, table.lastWriteMsOf(producer))
+    const owner = table.ownerOf(producer)
+    setProducer(ranges, i, ids[i]!, table.epochOf(producer), sequence, table.lastWriteMsOf(producer), owner)
   }
   return ranges
 }

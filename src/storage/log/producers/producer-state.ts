@@ -118,36 +118,38 @@ export class ProducerState {
   // --- appending ----------------------------------------------------------------------------------------------------
 
   /** See `SEQUENCE_OK` for the results. After SEQUENCE_DUPLICATE, see `duplicateOffset`. */
-  check(producerId: number, epoch: number, baseSequence: number, recordCount: number, isTransactional = false): number {
+  check(
+    producerId: number,
+    epoch: number,
+    baseSequence: number,
+    recordCount: number,
+    isTransactional = false,
+    owner = NO_OWNER,
+  ): number {
     const { table } = this
     const producer = table.find(producerId)
-    if (producer === NO_CELL) return this.#checkUnknown(producerId, epoch, baseSequence, isTransactional)
-    const knownEpoch = table.epochOf(producer)
-    if (epoch < knownEpoch) return ErrorCode.InvalidProducerEpoch
-    const hasBatch = table.batchCountOf(producer) > 0
-    if (epoch > knownEpoch || (!hasBatch && table.hasFlag(producer, BEGAN_WITH_MARKER))) {
-      return baseSequence === 0 ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
-    }
-    if (!hasBatch) return this.#checkUnknown(producerId, epoch, baseSequence, isTransactional)
+    const isKnown = producer !== NO_CELL
+    if (isKnown && epoch < table.epochOf(producer)) return ErrorCode.InvalidProducerEpoch
+    const isNewEpoch = isKnown && epoch > table.epochOf(producer)
 
-    const original = table.findBatch(producer, baseSequence, sequenceAfter(baseSequence, recordCount - 1))
-    if (original !== NO_CELL) {
-      this.duplicateOffset = table.baseOffsetOf(original)
-      this.duplicateTimestamp = table.maxTimestampOf(original)
-      return SEQUENCE_DUPLICATE
+    // A producer that has expired, or is new to this partition, may start at any sequence (KIP-360).
+    let isInOrder = baseSequence === 0 || !isKnown || !(isNewEpoch || table.hasFlag(producer, BEGAN_WITH_MARKER))
+    if (isKnown && !isNewEpoch && table.batchCountOf(producer) > 0) {
+      const original = table.findBatch(producer, baseSequence, sequenceAfter(baseSequence, recordCount - 1))
+      if (original !== NO_CELL) {
+        this.duplicateOffset = table.baseOffsetOf(original)
+        this.duplicateTimestamp = table.maxTimestampOf(original)
+        return SEQUENCE_DUPLICATE
+      }
+      if (baseSequence === sequenceAfter(table.lastSequenceOf(table.newestOf(producer)), 1)) return SEQUENCE_OK
+      if (baseSequence >= table.baseSequenceOf(table.oldestOf(producer))) return ErrorCode.OutOfOrderSequenceNumber
+      isInOrder = false
     }
-    if (baseSequence === sequenceAfter(table.lastSequenceOf(table.newestOf(producer)), 1)) return SEQUENCE_OK
-    // The producer may have come back after it was forgotten. At a gap, clients send the batch again in a new epoch.
-    const isEarlier = baseSequence < table.baseSequenceOf(table.oldestOf(producer))
-    const isForgotten = isEarlier && mayRepeat(this.forgotten, producerId, epoch, baseSequence, isTransactional)
-    return isForgotten ? PRODUCER_FORGOTTEN : ErrorCode.OutOfOrderSequenceNumber
-  }
 
-  /** A producer that has expired, or is new to this partition, may start at any sequence (KIP-360). */
-  #checkUnknown(producerId: number, epoch: number, baseSequence: number, isTransactional: boolean): number {
-    return mayRepeat(this.forgotten, producerId, epoch, baseSequence, isTransactional)
-      ? PRODUCER_FORGOTTEN
-      : SEQUENCE_OK
+    // A known producer may have come back after it was forgotten. A transaction retries only while it is open, and its
+    // producer is not forgotten then. After its end, its coordinator refuses the batch.
+    if (!isTransactional && mayRepeat(this.forgotten, producerId, epoch, baseSequence, owner)) return PRODUCER_FORGOTTEN
+    return isInOrder ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
   }
 
   /** Returns the recent batch with this epoch and these sequences, or null. */
