@@ -34,6 +34,7 @@ import type { JournalEntryWriter } from './write/journal-entry-writer.ts'
 const CHECKPOINTS_TRIED = 3
 /** A shard has four threads for fsyncs, and these keep them busy. */
 const LOGS_AT_ONCE = 64
+const UNSTORED_INDEXES = { storedOffsetEntries: 0, storedTimeEntries: 0, storedAbortedEntries: 0, hasIndexFiles: false }
 
 /**
  * Where the taker finds the files. `shared`: both shards have one log directory. `copied`: its directory has a copy.
@@ -173,6 +174,8 @@ export class LogMoves {
       const { topic, partition } = log.identity
       resumeLog(log, moved)
       log.beginMove()
+      // A copy lacks the index files that could not be read, so those that still grow are written from their start.
+      if (files === 'copied') Object.assign(log.active, UNSTORED_INDEXES)
       // Kafka's offset checkpoints belong to a log directory.
       if (files === 'shared') log.checkpoint.storeLogStart(moved.storedLogStart)
       else if (log.cleanOffset > 0) cleaned.push({ topic, partition, offset: log.cleanOffset })

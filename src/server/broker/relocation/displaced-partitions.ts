@@ -2,7 +2,7 @@
 // shard has recovered it, with the journals that may have had its newest records.
 //
 // Thread: control, after the first checkpoints of a start and before the journals open. So nothing is appended, and
-// both shards have the same row until the metadata says whose counts.
+// the rows of both shards describe the same records until the metadata says whose counts.
 import type { Disk } from '../../../base/lib/env.ts'
 import { forEachLimited } from '../../../base/lib/limited.ts'
 import { dirname } from '../../../base/lib/paths.ts'

@@ -74,9 +74,10 @@ export class NodeScaling {
     this.#balancers = directories.all.flatMap((each, directory) => {
       const countMax = shardsIn(firstShards(shared.shards).running, directory, directories.all.length).length
       const roomFor = async (count: number) => {
-        const journals = this.scaler.runningIn(directory).length
-        const elsewhere = this.#shards.running.length - journals
-        return each.failure === null ? this.#room.fit({ path: each.path, count, journals, elsewhere }) : journals
+        const here = this.scaler.runningIn(directory).length
+        const journals = here + this.scaler.sparesIn(directory).length
+        const elsewhere = this.#shards.running.length - here
+        return each.failure === null ? this.#room.fit({ path: each.path, count, journals, elsewhere }) : here
       }
       const parts = { clock: env.clock, scaler: this.scaler, shard: (index: number) => running.at(index), log }
       const lightMsMin = settings['millrace.shards.gather.ms']

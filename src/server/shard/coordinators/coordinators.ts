@@ -153,9 +153,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     }
   }
 
-  /**
-   * One event covers the whole batch, so that a machine scans its state once for all topics that are deleted together.
-   */
+  /** One event covers the whole batch, so that a machine writes once for all topics that are deleted together. */
   batchApplied(): void {
     const deletedTopicIds = this.#deletedTopicIds
     const hiddenConfigNames = this.#hiddenConfigNames

@@ -122,7 +122,7 @@ function firstUndrained({ tail, active }: PartitionLog): Segment {
 }
 
 /** Builds the log's row as of its drained offset. The row is valid once the segments are fsynced. */
-export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): PartitionCheckpoint {
+function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): PartitionCheckpoint {
   const { drainedOffset, localStartOffset: logStartOffset } = log
   const oldest = log.tail !== null && log.tail.count > 0 ? log.tail.at(0) : null
   const segment = firstUndrained(log)

@@ -21,7 +21,6 @@ import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
 import { isBatchIntact } from '../../../base/wire/record-batch.ts'
 import { ENTRY_LOG_START, ENTRY_TRUNCATE, ENTRY_TRUNCATE_FULLY } from '../../log/entry-kinds.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { NONE_ABORTED } from '../../log/producers/aborted-transactions.ts'
 import type { ProducerState } from '../../log/producers/producer-state.ts'
 import { producersAt } from '../../log/read/producers-at.ts'
 import { loadAborted, reopenAborted } from '../../log/segment/aborted-index.ts'
@@ -67,6 +66,8 @@ interface TruncatedSegment {
   readonly endOffset: number
   /** It is null for a damaged segment, whose files are removed. */
   readonly indexes: FoundIndexes | null
+  /** It is set if the aborted transactions of the whole segment could not be read. */
+  readonly lacksAborted?: boolean
 }
 
 export class Truncations {
@@ -115,7 +116,7 @@ export class Truncations {
     })
     if (gone.length === 0) return
     await this.#truncateFiles(log, gone, truncated)
-    await this.#recoverTransactions(log)
+    await this.#recoverTransactions(log, truncated)
   }
 
   async #truncateFully(log: PartitionLog, offset: number): Promise<void> {
@@ -233,9 +234,9 @@ export class Truncations {
         segment.fingerprint = old.fingerprint
       }
       const indexes = await loadTruncatedIndexes(disk, old, segment, file, log.config.indexIntervalBytes, end.offset)
-      const aborted = old.aborted ?? (await loadAborted(disk, old)) ?? NONE_ABORTED
-      if (aborted !== NONE_ABORTED) segment.aborted = aborted.filter(({ lastOffset }) => lastOffset < end.offset)
-      return { segment, endOffset: end.offset, indexes }
+      const aborted = old.aborted ?? (await loadAborted(disk, old))
+      if (aborted?.length) segment.aborted = aborted.filter(({ lastOffset }) => lastOffset < end.offset)
+      return { segment, endOffset: end.offset, indexes, lacksAborted: aborted === null }
     })
   }
 
@@ -278,12 +279,12 @@ export class Truncations {
    * Truncates the index of aborted transactions. If that cannot restore the transaction state, it is rebuilt from the
    * log.
    */
-  async #recoverTransactions(log: PartitionLog): Promise<void> {
+  async #recoverTransactions(log: PartitionLog, { lacksAborted }: TruncatedSegment): Promise<void> {
     const { disk } = this.#options
     const { transactions, active, endOffset } = log
     if (transactions === null || log.isClosed) return
     // Most segments have no aborted transaction, and so no such file.
-    const hasNone = active.aborted?.length === 0 && !(await disk.exists(active.indexPath('txnindex')))
+    const hasNone = !lacksAborted && active.aborted?.length === 0 && !(await disk.exists(active.indexPath('txnindex')))
     const isKnown =
       transactions.settledOffset <= endOffset && (hasNone || (await reopenAborted(disk, active, endOffset)))
     if (isKnown) return
