@@ -121,6 +121,29 @@ test('when ranges are joined, a long-lived producer and a block of unused ids ke
   expect(verdicts).toEqual([SEQUENCE_OK, SEQUENCE_OK, SEQUENCE_OK])
 })
 
+test('new producers are served while two brokers hand out their blocks side by side', () => {
+  const { state, write, keep } = play()
+  const random = new Random(1)
+  const nextIds = [0, 1500]
+  let nextBlock = 2000
+  let refusedCount = 0
+  for (let i = 0; i < 60_000; i++) {
+    const broker = i % 2
+    const id = nextIds[broker]!++
+    if (nextIds[broker]! % 1000 === 0) {
+      nextIds[broker] = nextBlock
+      nextBlock += 1000
+    }
+    // The partition is one of twenty, and a few producers have high sequences.
+    if (!random.chance(20)) continue
+    if (state.check(id, 0, 0, 1) !== SEQUENCE_OK) refusedCount++
+    write(id, random.chance(10) ? 200 : 0)
+    if (state.size > 20) keep(17)
+  }
+  expect(state.forgotten.length / RANGE_NUMBERS).toBe(64)
+  expect(refusedCount).toBe(0)
+})
+
 test.each<[string, (state: ProducerState) => ProducerState]>([
   ['a checkpoint', (state) => restoreProducers(storeProducers(state, 100))],
   ['a move', (state) => new ProducerState(structuredClone(state.copy()))],

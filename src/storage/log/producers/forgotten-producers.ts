@@ -22,6 +22,13 @@ const LAST_WRITE_MS = 4
 const OWNERS = 5
 export const RANGE_NUMBERS = 6
 
+/**
+ * Each broker hands out ids from its own block, so the ids that are still to come lie in wide gaps among the highest
+ * ones: see cluster/controller/producer-id-pool.ts. These two numbers leave room for the blocks of thirty brokers.
+ */
+const RECENT_IDS = 32_000
+const KEPT_GAPS = 32
+
 export const NONE_FORGOTTEN: ForgottenProducers = new Float64Array(0)
 
 /** Makes the range at `position` that of one producer. */
@@ -93,6 +100,7 @@ export function joined(one: ForgottenProducers, other: ForgottenProducers, range
   if (ranges.length === 0) return NONE_FORGOTTEN
   const costs = new Float64Array(ranges.length / RANGE_NUMBERS - 1)
   for (let i = 0; i < costs.length; i++) costs[i] = costOfJoining(ranges, i * RANGE_NUMBERS)
+  for (const gap of widestRecentGaps(ranges)) costs[gap] = Number.POSITIVE_INFINITY
   const joinCount = costs.length + 1 - rangesMax
   const sorted = costs.toSorted()
   const costMax = joinCount > 0 ? sorted[joinCount - 1]! : 0
@@ -112,6 +120,22 @@ export function joined(one: ForgottenProducers, other: ForgottenProducers, range
     }
   }
   return ranges.slice(0, last + RANGE_NUMBERS)
+}
+
+/** Returns the positions of the ranges that those gaps follow. */
+function widestRecentGaps(ranges: ForgottenProducers): number[] {
+  const last = ranges.length - RANGE_NUMBERS
+  const recentFrom = ranges[last + LAST_ID]! - RECENT_IDS
+  const gaps: number[] = []
+  for (let at = last; at > 0 && ranges[at + FIRST_ID]! > recentFrom; at -= RANGE_NUMBERS) {
+    if (gapAfter(ranges, at - RANGE_NUMBERS) > 0) gaps.push(at - RANGE_NUMBERS)
+  }
+  gaps.sort((a, b) => gapAfter(ranges, b) - gapAfter(ranges, a))
+  return gaps.slice(0, KEPT_GAPS).map((at) => at / RANGE_NUMBERS)
+}
+
+function gapAfter(ranges: ForgottenProducers, at: number): number {
+  return Math.max(0, ranges[at + RANGE_NUMBERS + FIRST_ID]! - ranges[at + LAST_ID]! - 1)
 }
 
 /** Ranges that overlap are split, so that a producer raises the bounds of no other id. */
@@ -145,7 +169,7 @@ function unionOf(one: ForgottenProducers, other: ForgottenProducers): ForgottenP
 
 /**
  * Returns how many more batches are refused if the range at `at` is joined with the next. So a long-lived producer with
- * a high sequence, and a wide gap of ids that are still to come, are the last to lose their exact answers.
+ * a high sequence is the last to lose its exact answers.
  */
 function costOfJoining(ranges: ForgottenProducers, at: number): number {
   const next = at + RANGE_NUMBERS
@@ -153,8 +177,7 @@ function costOfJoining(ranges: ForgottenProducers, at: number): number {
     Math.max(ranges[at + EPOCH]!, ranges[next + EPOCH]!),
     Math.max(ranges[at + SEQUENCE]!, ranges[next + SEQUENCE]!),
   )
-  const gap = Math.max(0, ranges[next + FIRST_ID]! - ranges[at + LAST_ID]! - 1)
-  return gap * height + costOfRaising(ranges, at, height) + costOfRaising(ranges, next, height)
+  return gapAfter(ranges, at) * height + costOfRaising(ranges, at, height) + costOfRaising(ranges, next, height)
 }
 
 function costOfRaising(ranges: ForgottenProducers, at: number, height: number): number {
