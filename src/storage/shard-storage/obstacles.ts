@@ -1,4 +1,4 @@
-// The reasons why a partition stays on its shard or its disk, in words for the operator.
+// These are the reasons why a partition stays on its shard or its disk, in words for the operator.
 
 export interface Obstacle {
   readonly reason: string

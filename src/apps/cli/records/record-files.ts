@@ -1,5 +1,5 @@
-// Reads the files of `produce --file`. One that is too long is refused by its size, and a pipe
-// as soon as it exceeds the limit.
+// Reads the files of `produce --file`. One that is too long is refused by its size, and a pipe as soon as it exceeds
+// the limit.
 
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'

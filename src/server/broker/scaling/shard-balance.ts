@@ -26,10 +26,7 @@ const FULL_FILL_MIN = 0.5
 const SPREAD_SHARE_MAX = 0.6
 /** So little makes no shard fuller, whatever it has already. */
 const NEGLIGIBLE = 0.05
-/**
- * The backoff for a full shard from which no partition could move. The load may change its kind meanwhile, so this is a
- * third of the 30 s that a surge may take.
- */
+/** A full shard from which no partition could move tries again this soon, because its load may change its kind. */
 const BACKOFF_MS = 10_000
 
 export interface ShardLoad {

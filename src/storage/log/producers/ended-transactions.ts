@@ -1,4 +1,4 @@
-// What a partition keeps of each producer's last transaction marker, to fence older producers and coordinators.
+// A partition keeps each producer's last transaction marker in this table, to fence older producers and coordinators.
 //
 //   numbers  id, timestamp of the marker      words  epoch, coordinator epoch, unused, -1
 //

@@ -1,5 +1,5 @@
-// What a partition keeps of the producers that it has forgotten before they expired: enough to refuse every batch that
-// may be a retry of theirs.
+// A partition keeps this list of the producers that it has forgotten before they expired. It is enough to refuse every
+// batch that may be a retry of theirs.
 //
 // Pure. It is a sorted list of disjoint ranges of ids. Each has the highest epoch and the highest base sequence of its
 // producers, the time of their last write, and their owners. Consecutive ids that have written alike share a range

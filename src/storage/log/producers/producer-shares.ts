@@ -4,7 +4,7 @@
 // equal share, and its partitions with few producers lose nothing to one that has many.
 import { ANONYMOUS } from '../../../base/model/caller.ts'
 
-/** A client without a login has this owner. So has a producer that the replica knows only from copied batches. */
+/** A client without a login has this owner. So has a producer that is known only from replication or from a replay. */
 export const NO_OWNER = 0
 const OWNER_MAX = 0xffff
 

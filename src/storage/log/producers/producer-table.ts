@@ -1,4 +1,4 @@
-// The memory of a partition's producers: one cell for each producer, and one for each batch that it remembers.
+// This table holds a partition's producers: one cell for each producer, and one for each batch that it remembers.
 //
 //   producer   numbers  id, time of its last write      words  epoch, newest batch, state, -1
 //   batch      numbers  base offset, largest timestamp  words  base sequence, last sequence, CRC, next batch
