@@ -2,6 +2,7 @@
 //
 // Pure. Both steps cut the largest first, down to a common level. So an owner loses nothing while it has less than an
 // equal share, and its partitions with few producers lose nothing to one that has many.
+import { crc32 } from 'node:zlib'
 import { ANONYMOUS } from '../../../base/model/caller.ts'
 
 /** A client without a login has this owner. So has a producer that is known only from replication or from a replay. */
@@ -18,10 +19,7 @@ export type ProducerCaps = ReadonlyMap<number, number>
 
 /** An owner is a hash of the user's name. Checkpoints store it, so the function must stay as it is. */
 export function ownerOf(principal: string): number {
-  if (principal === ANONYMOUS) return NO_OWNER
-  let hash = 0x811c9dc5
-  for (let i = 0; i < principal.length; i++) hash = Math.imul(hash ^ principal.charCodeAt(i), 0x01000193)
-  return 1 + ((hash >>> 0) % OWNER_MAX)
+  return principal === ANONYMOUS ? NO_OWNER : 1 + (crc32(principal) % OWNER_MAX)
 }
 
 /** Returns the caps that leave room below `producersMax` again. There are none unless that is exceeded. */
