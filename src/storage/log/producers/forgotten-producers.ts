@@ -94,7 +94,7 @@ export function withoutExpired(ranges: ForgottenProducers, beforeMs: number): Fo
   return kept.slice(0, end)
 }
 
-/** Returns at most `rangesMax` ranges, which refuse all that either list does. */
+/** Returns ranges that refuse all that either list does: at most `rangesMax`, which must exceed KEPT_GAPS. */
 export function joined(one: ForgottenProducers, other: ForgottenProducers, rangesMax: number): ForgottenProducers {
   const ranges = unionOf(one, other)
   if (ranges.length === 0) return NONE_FORGOTTEN
@@ -122,7 +122,7 @@ export function joined(one: ForgottenProducers, other: ForgottenProducers, range
   return ranges.slice(0, last + RANGE_NUMBERS)
 }
 
-/** Returns the positions of the ranges that those gaps follow. */
+/** Returns the position of the range before each gap that must stay open for new producers. */
 function widestRecentGaps(ranges: ForgottenProducers): number[] {
   const last = ranges.length - RANGE_NUMBERS
   const recentFrom = ranges[last + LAST_ID]! - RECENT_IDS

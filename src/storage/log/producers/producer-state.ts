@@ -147,7 +147,7 @@ export class ProducerState {
     }
 
     // A known producer may have come back after it was forgotten. A transaction retries only while it is open, and its
-    // producer is not forgotten then. After its end, its coordinator refuses the batch.
+    // producer is not forgotten then. Its coordinator refuses a late copy, unless another of that epoch is open.
     if (!isTransactional && mayRepeat(this.forgotten, producerId, epoch, baseSequence, owner)) return PRODUCER_FORGOTTEN
     return isInOrder ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
   }
