@@ -109,6 +109,8 @@ function unlink(path) {
 
 function rmdir(path) {
   settleNamesIn(path)
+  const left = attempt(() => linux.readdirSync(path)) ?? []
+  if (left.length > 0) refuse('ENOTEMPTY', `rmdir, with ${left.slice(0, 5).join(', ')} left in`, path)
   linux.rmdirSync(path)
 }
 
@@ -133,6 +135,7 @@ const WHOLE_CALLS = {
 
 /** Each takes the arguments of a call and returns those for Linux, or throws. */
 const CHECKS = {
+  close: (descriptor) => [descriptor],
   fsync: (descriptor) => requireRight(descriptor, 'fsync'),
   fdatasync: (descriptor) => requireRight(descriptor, 'fdatasync'),
   ftruncate: (descriptor, ...rest) => [...requireRight(descriptor, 'ftruncate'), ...rest],
@@ -176,6 +179,11 @@ function replaceCalls(name, check, whole) {
   if (promised) fs.promises[name] = async (...given) => (isWhole ? blocking(...given) : promised(...check(...given)))
 }
 
+/**
+ * A test's crash terminates threads, and Node then closes their descriptors as the end of a process would. It misses
+ * one whose open or close waits in its thread pool, so neither goes there.
+ */
+const OF_DESCRIPTORS = { open, close: linux.closeSync }
+
 const { setImmediate } = globalThis
-for (const [name, check] of Object.entries(CHECKS))
-  replaceCalls(name, check, name === 'open' ? open : WHOLE_CALLS[name])
+for (const [name, check] of Object.entries(CHECKS)) replaceCalls(name, check, OF_DESCRIPTORS[name] ?? WHOLE_CALLS[name])
