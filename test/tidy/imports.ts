@@ -44,7 +44,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   client: ['log', 'routing', 'fetch', 'admin', 'producer', 'handling', 'consumer', 'share'],
   raft: ['machine', 'messages', 'store'],
   coordinator: ['groups', 'transactions', 'share'],
-  registry: ['format', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],
+  registry: ['format', 'codec', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],
   'shard-storage': ['disk', 'write', 'checkpoint', 'removal', 'recovery', 'relocation'],
   shard: [
     'cross-shard',

@@ -1,5 +1,6 @@
 // `consume` and `consumeBatches`: their options, and how each calls a program's handler.
 
+import { isPromise } from 'node:util/types'
 import { checkChoice, checkWholeNumber } from '../../base/config/options.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import type { Attempt } from '../../client/consumer/handler-failures.ts'
@@ -74,7 +75,10 @@ export function consume(context: ConsumerContext, options: ConsumeOptions, given
   const handle: Handling['handle'] =
     decode === null
       ? (attempt) => run(attempt, attempt.task.records[attempt.task.index]!)
-      : async (attempt) => run(attempt, await decoded(decode, attempt, attempt.task.index))
+      : (attempt) => {
+          const record = decoded(decode, attempt, attempt.task.index)
+          return isPromise(record) ? record.then((each) => run(attempt, each)) : run(attempt, record)
+        }
   return joinGroup(context, settings, options, { order, handle, spareSignals: spareSignalsFor(handler) })
 }
 
@@ -162,7 +166,10 @@ function checkStoredOffsets({ offsets, from, maxAttempts, deadLetterTopic }: Bat
 async function decodedPart(decode: Decode, attempt: Attempt<Delivered>, end: number): Promise<Delivered[]> {
   const records: Delivered[] = []
   try {
-    for (let index = attempt.task.index; index < end; index++) records.push(await decoded(decode, attempt, index))
+    for (let index = attempt.task.index; index < end; index++) {
+      const record = decoded(decode, attempt, index)
+      records.push(isPromise(record) ? await record : record)
+    }
   } catch (error) {
     if (records.length === 0) throw error
   }
@@ -170,12 +177,14 @@ async function decodedPart(decode: Decode, attempt: Attempt<Delivered>, end: num
 }
 
 /** The wait for the registry is not the handler's time. */
-async function decoded(decode: Decode, { task, call }: Attempt<Delivered>, index: number): Promise<Delivered> {
+function decoded(decode: Decode, { task, call }: Attempt<Delivered>, index: number): Delivered | Promise<Delivered> {
   const record = task.records[index]!
+  const value = decode(record.topic, record)
+  if (typeof (value as PromiseLike<unknown> | null)?.then !== 'function') return Delivered.withValue(record, value)
   call.renewedMs = Number.POSITIVE_INFINITY
-  try {
-    return Delivered.withValue(record, await decode(record.topic, record))
-  } finally {
-    call.renewedMs = realClock.nowMs()
-  }
+  return Promise.resolve(value)
+    .then((each) => Delivered.withValue(record, each))
+    .finally(() => {
+      call.renewedMs = realClock.nowMs()
+    })
 }

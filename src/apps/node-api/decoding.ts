@@ -28,10 +28,13 @@ const OUTAGE_MESSAGES = /^Connection (terminated|is closed)/
 
 /** @internal */
 export function decodingBySchema(schemas: Schemas): Decode {
-  return (topic, record) =>
-    schemas.decode(topic, record).catch((error) => {
-      throw error instanceof RegistryUnavailableError ? outageOf('the schema registry', error) : error
-    })
+  const rethrow = (error: unknown) => {
+    throw error instanceof RegistryUnavailableError ? outageOf('the schema registry', error) : error
+  }
+  return (topic, record) => {
+    const value = schemas.decode(topic, record)
+    return isPromise(value) ? value.catch(rethrow) : value
+  }
 }
 
 /**

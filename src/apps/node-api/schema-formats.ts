@@ -3,8 +3,6 @@
 import * as protobuf from '@bufbuild/protobuf'
 import * as textFormat from '@bufbuild/protobuf/txtpb'
 import * as wellKnown from '@bufbuild/protobuf/wkt'
-import * as losslessJson from 'lossless-json'
-import * as re2 from 're2js'
 import { provideLibrary } from '../../base/lib/libraries.ts'
 
 export { RecordCodecs } from '../../services/registry/record-codecs.ts'
@@ -12,5 +10,3 @@ export { RecordCodecs } from '../../services/registry/record-codecs.ts'
 provideLibrary('@bufbuild/protobuf', protobuf)
 provideLibrary('@bufbuild/protobuf/txtpb', textFormat)
 provideLibrary('@bufbuild/protobuf/wkt', wellKnown)
-provideLibrary('lossless-json', losslessJson)
-provideLibrary('re2js', re2)

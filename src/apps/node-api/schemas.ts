@@ -1,12 +1,13 @@
 // Encodes and decodes values by the schemas of a registry. The formats are loaded when the first is needed.
 
+import { isPromise } from 'node:util/types'
 import { checkOptions } from '../../base/config/options.ts'
 import type { SchemaId } from '../../base/wire/schema-id.ts'
 import { RegistryUnavailableError, SchemaError, UndecodableError } from '../../client/log/errors.ts'
 import type { LogRecord } from '../../client/log/records.ts'
 import { callRegistry, mayLogIn } from '../../client/registry-http.ts'
 import type { ClientSecurity } from '../../client/security.ts'
-import type { GetSchema, RecordCodecs } from '../../services/registry/record-codecs.ts'
+import type { Decoded, DecodePart, GetSchema, RecordCodecs } from '../../services/registry/record-codecs.ts'
 
 /** The schema that a topic's values are encoded by. */
 export interface SchemaChoice {
@@ -22,6 +23,8 @@ export interface SchemaChoice {
 export class Schemas {
   readonly #urls: readonly URL[]
   readonly #security: ClientSecurity
+  /** By topic. */
+  readonly #decoders = new Map<string, DecodePart<unknown>>()
   #codecs: Promise<RecordCodecs> | undefined
 
   constructor(urls: readonly string[], security: ClientSecurity) {
@@ -65,12 +68,18 @@ export class Schemas {
     }
   }
 
-  async decode(topic: string, record: LogRecord): Promise<unknown> {
+  /** Returns the value, or a promise of it while the formats or its schema have to be loaded. */
+  decode(topic: string, record: LogRecord): unknown {
     if (record.value === null) return null
-    const decoded = await (await this.#load()).decodeValue(topic, record)
-    if (decoded !== null && 'value' in decoded) return decoded.value
-    const why = decoded === null ? 'it names no schema' : `schema ${decoded.id}: ${decoded.problem}`
-    throw new UndecodableError(`${topic}: the value at offset ${record.offset} cannot be decoded: ${why}`)
+    const decode = this.#decoders.get(topic)
+    if (decode === undefined) {
+      return this.#load().then((codecs) => {
+        this.#decoders.set(topic, codecs.decoder(topic, 'value', 'value'))
+        return this.decode(topic, record)
+      })
+    }
+    const decoded = decode(record)
+    return isPromise(decoded) ? decoded.then((each) => valueIn(each, topic, record)) : valueIn(decoded, topic, record)
   }
 
   /** See `RecordCodecs.valueDecoder`. */
@@ -101,4 +110,10 @@ export class Schemas {
     }
     throw new (isUnknown ? SchemaError : RegistryUnavailableError)(failures.join('; '))
   }
+}
+
+function valueIn(decoded: Decoded<unknown> | null, topic: string, { offset }: LogRecord): unknown {
+  if (decoded !== null && 'value' in decoded) return decoded.value
+  const why = decoded === null ? 'it names no schema' : `schema ${decoded.id}: ${decoded.problem}`
+  throw new UndecodableError(`${topic}: the value at offset ${offset} cannot be decoded: ${why}`)
 }

@@ -1,8 +1,8 @@
 // Values as JSON, and the types that keep a program from claiming that bytes are anything else.
 import { isAnyArrayBuffer, isDate, isMap, isNativeError, isPromise, isRegExp, isSet } from 'node:util/types'
+import { exactly, mayHaveLongInteger } from '../../base/lib/long-integers.ts'
 import { UndecodableError } from '../../client/log/errors.ts'
 import type { LogRecord } from '../../client/log/records.ts'
-import { exactly, mayHaveLongInteger } from './long-integers.ts'
 
 /** The option that makes values JSON, without a registry. */
 export interface JsonOptions<Value = unknown> {

@@ -1,6 +1,7 @@
 // The schema id that Confluent's serializers put before a key or a value, or into a header. Pure.
 //
 //   0, and the id in 4 bytes      1, and the guid in 16 bytes      For Protobuf, the positions of the message follow.
+import { bufferOf } from '../lib/view-of.ts'
 import { RecordCursor } from './record-cursor.ts'
 
 /** An id, or a guid. */
@@ -21,15 +22,24 @@ export type WithHeaders = Readonly<Record<RecordPart, Uint8Array | null>> & {
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[]
 }
 
-/** Returns the id of a key or a value with the bytes behind it, or null if it has none. */
-export function schemaIdOf(record: WithHeaders, part: RecordPart): { id: SchemaId; payload: Buffer } | null {
+/** Returns a key or a value that begins with its id, also if a header has that, or null if it has none. */
+export function withItsSchemaId(record: WithHeaders, part: RecordPart): Buffer | null {
   const bytes = record[part]
   if (bytes === null) return null
-  const header = record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value
-  const whole = header ? Buffer.concat([header, bytes]) : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  const { headers } = record
+  const header = headers.length === 0 ? null : headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value
+  const whole = header ? Buffer.concat([header, bytes]) : bufferOf(bytes)
   const id = schemaIdAt(whole, 0, (header ?? bytes).length)
   // A small 64-bit integer looks like the id 0.
-  return id === null || (typeof id === 'number' && id <= 0) ? null : { id, payload: whole.subarray(schemaIdBytes(id)) }
+  return id === null || (typeof id === 'number' && id <= 0) ? null : whole
+}
+
+/** Returns the id of a key or a value with the bytes behind it, or null if it has none. */
+export function schemaIdOf(record: WithHeaders, part: RecordPart): { id: SchemaId; payload: Buffer } | null {
+  const whole = withItsSchemaId(record, part)
+  if (whole === null) return null
+  const id = schemaIdAt(whole, 0, whole.length)!
+  return { id, payload: whole.subarray(schemaIdBytes(id)) }
 }
 
 /** Returns false only if no record of the uncompressed batch has one. */
@@ -46,14 +56,8 @@ export function hasSchemaId(batch: Buffer): boolean {
   return batch.includes('_schema_id')
 }
 
-function schemaIdBytes(id: SchemaId): number {
+export function schemaIdBytes(id: SchemaId): number {
   return typeof id === 'number' ? ID_BYTES : GUID_BYTES
-}
-
-export function withSchemaId(id: number, payload: Uint8Array): Buffer {
-  const bytes = Buffer.concat([Buffer.alloc(ID_BYTES), payload])
-  bytes.writeInt32BE(id, 1)
-  return bytes
 }
 
 export function guidText(hex: string): string {

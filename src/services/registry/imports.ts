@@ -1,5 +1,6 @@
 // Collects the schemas that one schema refers to, and bounds them together. The bounds are the same whichever of them
 // were cached. Pure.
+import type { Codecs } from './codec/codecs.ts'
 import { DEPTH_MAX, invalid, type Origin, type Schema, type SchemaSource } from './format/schema.ts'
 import { STEPS_MAX, step, stepsTaken, withinSteps } from './format/steps.ts'
 import { parseSchema } from './formats.ts'
@@ -8,7 +9,7 @@ import { parseSchema } from './formats.ts'
 export const LEAST_WEIGHT = 100
 
 export interface Parsed {
-  readonly schema: Schema
+  readonly schema: Schema & Codecs
   /** The steps of parsing it without its references. Its memory is in proportion to them. */
   readonly weight: number
   /** The schemas that it refers to, directly or not. */

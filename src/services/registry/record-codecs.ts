@@ -3,13 +3,16 @@
 import {
   type RecordPart,
   type SchemaId,
-  schemaIdOf,
+  schemaIdAt,
+  schemaIdBytes,
   type WithHeaders,
-  withSchemaId,
+  withItsSchemaId,
 } from '../../base/wire/schema-id.ts'
-import { invalid, type Schema, SchemaError } from './format/schema.ts'
+import type { Decoder, Encoder } from './codec/codecs.ts'
+import type { Form } from './codec/input.ts'
+import { bytesOf, type Output } from './codec/output.ts'
+import { invalid, orError, SchemaError } from './format/schema.ts'
 import { withinSteps } from './format/steps.ts'
-import { treeOf } from './format/values.ts'
 import { Imports, LEAST_WEIGHT, type Parsed } from './imports.ts'
 import { qualified } from './state/contexts.ts'
 import type { Version } from './state/records.ts'
@@ -20,93 +23,85 @@ import type { Version } from './state/records.ts'
  */
 export type GetSchema = (path: string) => Promise<Partial<Version> | string>
 
-type Read<Result> = { readonly id: SchemaId } & (Result | { readonly problem: string })
-export type Decoded = Read<{ readonly json: string }>
+/** The value is a program's or a text of JSON, by the form. */
+export type Decoded<Value = string> = { readonly id: SchemaId } & (
+  | { readonly value: Value }
+  | { readonly problem: string }
+)
+
+/** It returns null for a part without a schema id. It returns a promise only while it has to fetch the schema. */
+export type DecodePart<Value = string> = (record: WithHeaders) => Decoded<Value> | null | Promise<Decoded<Value>>
 
 const KEPT_WEIGHT_MAX = 2_000_000
 /** A record may take this many more steps for each of its bytes. */
 const STEPS_PER_BYTE = 50
+/** The size of a program's value is not known beforehand, so it gets the steps of a long record. */
+const STEPS_OF_A_VALUE = STEPS_PER_BYTE * (8 << 20)
 
 export class RecordCodecs {
   readonly #get: GetSchema
   /** By path. A string says why the schema cannot be had. */
   readonly #kept = new Map<string, Parsed | string>()
+  /** Each has the decoders of one subject and form by id, or why there is none. They go when `#kept` is cleared. */
+  readonly #decoders = new Map<string, Map<SchemaId, Decoder | string>>()
   #weight = 0
 
   constructor(get: GetSchema) {
     this.#get = get
   }
 
-  /**
-   * Resolves to null if this part of the record has no schema id. The topic tells the registry in which context the id
-   * is.
-   */
-  decode(topic: string, record: WithHeaders, part: RecordPart, showsLogical = true): Promise<Decoded | null> {
-    return this.#read(topic, record, part, (schema, payload) => ({ json: schema.decode(payload, showsLogical) }))
-  }
-
-  /** Works like `decode`, and gives a program the record's value. */
-  decodeValue(topic: string, record: WithHeaders): Promise<Read<{ readonly value: unknown }> | null> {
-    return this.#read(topic, record, 'value', (schema, payload) => ({ value: schema.decodeValue(payload) }))
+  /** The topic tells the registry in which context an id is. */
+  decoder(topic: string, part: RecordPart, form: 'value'): DecodePart<unknown>
+  decoder(topic: string, part: RecordPart, form: Exclude<Form, 'value'>): DecodePart
+  decoder(topic: string, part: RecordPart, form: Form): DecodePart<unknown> {
+    const subject = `${topic}-${part}`
+    const decoders = this.#decoders.getOrInsertComputed(`${form} ${subject}`, () => new Map())
+    return (record) => {
+      const bytes = withItsSchemaId(record, part)
+      if (bytes === null) return null
+      const id = schemaIdAt(bytes, 0, bytes.length)!
+      const decoder = decoders.get(id)
+      if (decoder !== undefined) return decodedBy(decoder, id, bytes)
+      return this.#decoderOf(subject, id, form).then((loaded) => {
+        decoders.set(id, loaded)
+        return decodedBy(loaded, id, bytes)
+      })
+    }
   }
 
   /** Resolves to the decoder of the values with this id, which needs no further wait, or to why there is none. */
   async valueDecoder(topic: string, id: SchemaId): Promise<((payload: Buffer) => unknown) | string> {
-    const parsed = await this.#schemaOf(topic, id, 'value')
-    if (typeof parsed === 'string') return parsed
-    return (payload) => withinSteps(() => parsed.schema.decodeValue(payload), STEPS_PER_BYTE * payload.length)
+    const decoder = await this.#decoderOf(`${topic}-value`, id, 'value')
+    return typeof decoder === 'string' ? decoder : (payload) => withinSteps(() => decoder(payload, 0))
   }
 
   /** The encoder throws an error that says how the JSON does not match the schema. */
   async encoder(path: string, message?: string): Promise<(json: string) => Buffer> {
-    const { id, schema } = await this.#writableAt(path)
-    return (json) =>
-      withSchemaId(
-        id,
-        withinSteps(() => schema.encode(json, message), STEPS_PER_BYTE * json.length),
-      )
+    const { id, encoder } = await this.#encoderAt(path, message)
+    return (json) => framed(id, encoder.writeJson, json, STEPS_PER_BYTE * json.length)
   }
 
-  /** Works like `encoder`, for a program's own values, whose size needs no limit. */
+  /** Works like `encoder`, for a program's own values. */
   async valueEncoder(path: string, message?: string): Promise<(value: unknown) => Buffer> {
-    const { id, schema } = await this.#writableAt(path)
-    return (value) =>
-      withSchemaId(
-        id,
-        withinSteps(() => schema.encodeValue(treeOf(value), message), Number.POSITIVE_INFINITY),
-      )
+    const { id, encoder } = await this.#encoderAt(path, message)
+    return (value) => framed(id, encoder.writeValue, value, STEPS_OF_A_VALUE)
   }
 
-  async #read<Result>(
-    topic: string,
-    record: WithHeaders,
-    part: RecordPart,
-    read: (schema: Schema, payload: Buffer) => Result,
-  ): Promise<Read<Result> | null> {
-    const found = schemaIdOf(record, part)
-    if (found === null) return null
-    const { id, payload } = found
-    const parsed = await this.#schemaOf(topic, id, part)
-    if (typeof parsed === 'string') return { id, problem: parsed }
-    try {
-      return { id, ...withinSteps(() => read(parsed.schema, payload), STEPS_PER_BYTE * payload.length) }
-    } catch (error) {
-      return { id, problem: (error as Error).message }
-    }
+  async #decoderOf(subject: string, id: SchemaId, form: Form): Promise<Decoder | string> {
+    const path = `/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}?subject=${subject}`
+    const parsed = await this.#schemaAt(path, 0)
+    const decoder = typeof parsed === 'string' ? parsed : orError(() => withinSteps(() => parsed.schema.decoder(form)))
+    return decoder instanceof SchemaError ? decoder.message : decoder
   }
 
-  #schemaOf(topic: string, id: SchemaId, part: RecordPart): Promise<Parsed | string> {
-    return this.#schemaAt(`/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}?subject=${topic}-${part}`, 0)
-  }
-
-  async #writableAt(path: string): Promise<{ readonly id: number; readonly schema: Schema }> {
+  async #encoderAt(path: string, message?: string): Promise<{ readonly id: number; readonly encoder: Encoder }> {
     const source = await this.#get(path)
     if (typeof source === 'string') invalid(source)
     const rule = transformOf(source, 'domainRules') ?? transformOf(source, 'encodingRules')
     if (rule !== undefined)
       invalid(`its rule ${rule.name} (${rule.type}) changes each record, which only a serializer can do`)
     const { schema } = await this.#parse(source, 0)
-    return { id: source.id!, schema }
+    return { id: source.id!, encoder: withinSteps(() => schema.encoder(message)) }
   }
 
   async #schemaAt(path: string, depth: number): Promise<Parsed | string> {
@@ -114,6 +109,7 @@ export class RecordCodecs {
     if (kept !== undefined) return kept
     if (depth === 0 && this.#weight > KEPT_WEIGHT_MAX) {
       this.#kept.clear()
+      for (const decoders of this.#decoders.values()) decoders.clear()
       this.#weight = 0
     }
     const parsed = await this.#load(path, depth).catch((error) =>
@@ -145,6 +141,23 @@ export class RecordCodecs {
     }
     return imports.parse({ schema, schemaType, references }, 'stored')
   }
+}
+
+function decodedBy(decoder: Decoder | string, id: SchemaId, bytes: Buffer): Decoded<unknown> {
+  if (typeof decoder === 'string') return { id, problem: decoder }
+  try {
+    return { id, value: withinSteps(() => decoder(bytes, schemaIdBytes(id))) }
+  } catch (error) {
+    return { id, problem: (error as Error).message }
+  }
+}
+
+function framed<Given>(id: number, write: (given: Given, output: Output) => void, given: Given, steps: number): Buffer {
+  return bytesOf((output) => {
+    output.byte(0)
+    output.int32(id, false)
+    withinSteps(() => write(given, output), steps)
+  })
 }
 
 /** Returns a rule that changes a record while it is written, as encryption does. */

@@ -1,11 +1,12 @@
 // Avro. `npm run verify -- schemas --only avro` holds the verdicts and the printing against Apache Avro's Java library.
 import avsc from 'avsc'
 import { expect, test } from 'vitest'
-import { varint } from '../../../src/services/registry/format/varint.ts'
+import { bytesOf } from '../../../src/services/registry/codec/output.ts'
 import { pairOf, parse, rulesOf } from './generated.ts'
 import { record } from './rest.ts'
 
 const of = (type: unknown, more = {}) => record([{ name: 'a', type, ...more }])
+const varint = (value: number) => bytesOf((output) => output.zigzag(value))
 const suit = (symbols: string[], more = {}) => of({ type: 'enum', name: 'Suit', symbols, ...more })
 
 test("a schema prints as Java's does, and a long default keeps its digits", () => {
@@ -136,6 +137,22 @@ test.each([
 
 test('30 February is refused with the cause', () => {
   expect(() => parse('AVRO', of(logical('int', 'date'))).encode('{"a":"2026-02-30"}')).toThrow('a date that exists')
+})
+
+test.each([
+  [{ ...money, scale: 3 }, money, 'Order.a LOGICAL_TYPE_MISMATCH'],
+  [['null', { ...money, scale: 1 }], ['null', money], 'Order.a LOGICAL_TYPE_MISMATCH'],
+  [{ ...money, precision: 9 }, money, ''],
+  [logical('bytes', 'big-decimal'), money, 'Order.a LOGICAL_TYPE_MISMATCH'],
+  [logical('long', 'timestamp-micros'), instant, 'Order.a LOGICAL_TYPE_MISMATCH'],
+  [instant, logical('int', 'date'), 'Order.a LOGICAL_TYPE_MISMATCH'],
+  [logical('long', 'local-timestamp-millis'), instant, ''],
+  [instant, 'long', ''],
+  ['bytes', money, ''],
+])('%j reading %j: %s', (reader, writer, rules) => expect(rulesOf('AVRO', of(reader), of(writer))).toBe(rules))
+
+test('a decimal whose scale is no integer is plain bytes', () => {
+  expect(parse('AVRO', of({ ...money, scale: 'two' })).decode(Buffer.of(2, 0x31))).toBe('{"a":"1"}')
 })
 
 test("a decimal's default has its bytes", () => {

@@ -1,12 +1,19 @@
 // Seeded pairs of schemas, of which the second is a small change of the first. Scripts use this file too.
+import type { Codecs } from '../../../src/services/registry/codec/codecs.ts'
 import type { Schema, SchemaType } from '../../../src/services/registry/format/schema.ts'
 import { parseSchema } from '../../../src/services/registry/formats.ts'
 import { Random } from '../../kit/random.ts'
+import { type Codec, codecOf } from './codec.ts'
 
-export function parse(schemaType: SchemaType, given: unknown, imports: Record<string, Schema> = {}): Schema {
+export function parse(
+  schemaType: SchemaType,
+  given: unknown,
+  imports: Record<string, Schema> = {},
+): Schema & Codecs & Codec {
   const references = Object.keys(imports).map((name) => ({ name, subject: name, version: 1 }))
   const schema = typeof given === 'string' ? given : JSON.stringify(given)
-  return parseSchema({ schemaType, schema, references }, Object.values(imports), 'new')
+  const parsed = parseSchema({ schemaType, schema, references }, Object.values(imports), 'new')
+  return Object.assign(parsed, codecOf(parsed))
 }
 
 export function rulesOf(type: SchemaType, reader: unknown, writer: unknown, isLenient = false): string {

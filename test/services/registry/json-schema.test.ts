@@ -2,7 +2,7 @@ import { Ajv } from 'ajv'
 import { expect, test } from 'vitest'
 import { once } from '../../../src/services/registry/format/libraries.ts'
 import { Document } from '../../../src/services/registry/json-schema/compile.ts'
-import { matches } from '../../../src/services/registry/json-schema/pattern.ts'
+import { matcherOf } from '../../../src/services/registry/json-schema/pattern.ts'
 import { accepts } from '../../../src/services/registry/json-schema/validate.ts'
 import { Random } from '../../kit/random.ts'
 import { LONG } from '../../kit/tier.ts'
@@ -132,8 +132,27 @@ test("generated patterns match what JavaScript's own engine matches", () => {
   for (let i = 0; i < 5 * SEEDS; i++) {
     const pattern = patternOf(2)
     const text = some(6, () => random.oneOf([...'aab é(\n']))
-    expect(matches(pattern, text), `${pattern} on ${text}`).toBe(new RegExp(pattern, 'u').test(text))
+    expect(matcherOf(pattern)(text), `${pattern} on ${text}`).toBe(new RegExp(pattern, 'u').test(text))
   }
-  expect([matches('^.$', '🫖'), matches('^\\_[\\w-.]{1,99999}{$', '_a-b{')]).toEqual([true, true])
-  expect(() => matches('(a)\\1', 'aa')).toThrow('backreference')
+  expect([matcherOf('^.$')('🫖'), matcherOf('^\\_[\\w-.]{1,99999}{$')('_a-b{')]).toEqual([true, true])
+})
+
+test('a pattern that no value could be checked against is refused with its schema', () => {
+  expect(() => parse('JSON', open({ a: { pattern: 'a++' } }))).toThrow('the pattern "a++" cannot be used')
+  expect(() => parse('JSON', { patternProperties: { '(': true } })).toThrow('the pattern "(" cannot be used')
+  expect(matcherOf('(?i)^kettle$')('KeTTle')).toBe(true)
+})
+
+test('a value for a meta-schema is an object or a boolean', () => {
+  const schema = parse('JSON', open({ a: { $ref: 'http://json-schema.org/draft-07/schema#' } }))
+  expect(`${schema.encodeValue({ a: text })}`).toBe('{"a":{"type":"string"}}')
+  expect(() => schema.encodeValue({ a: 1 })).toThrow('$.a is 1, which breaks type boolean or object')
+})
+
+test("a writer's listed values are held against what a reader leaves unevaluated", () => {
+  const listed = { enum: [{ a: 1 }] }
+  expect([rulesOf('JSON', composed({ a: number }), listed), rulesOf('JSON', composed({}), listed)]).toEqual([
+    '',
+    '$ VALUES_NARROWED',
+  ])
 })

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { SchemaType } from '../../../src/services/registry/format/schema.ts'
 import { STEPS_MAX, stepsTaken, withinSteps } from '../../../src/services/registry/format/steps.ts'
-import { matches } from '../../../src/services/registry/json-schema/pattern.ts'
+import { matcherOf } from '../../../src/services/registry/json-schema/pattern.ts'
 import { LinkedFile } from '../../../src/services/registry/protobuf/linked-file.ts'
 import { Parser } from '../../../src/services/registry/protobuf/parse.ts'
 import { ParsedSchemas } from '../../../src/services/registry/state/parsed-schemas.ts'
@@ -52,7 +52,7 @@ test.each<[string, SchemaType, (items: number[]) => unknown]>([
 })
 
 test.each(['^(\\w+\\s?)*$', '(?=(a+)+$)a', '(?<=^(a|aa)*)b'])('%s fails at a linear cost', (pattern) => {
-  expect(growthOf((size) => expect(matches(pattern, `${'a'.repeat(size)}!`)).toBe(false))).toBeLessThan(12)
+  expect(growthOf((size) => expect(matcherOf(pattern)(`${'a'.repeat(size)}!`)).toBe(false))).toBeLessThan(12)
 })
 
 test('work that doubles with each level is ended', () => {

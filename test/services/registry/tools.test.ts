@@ -1,13 +1,13 @@
 // The command and the console, with schemas.
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
 import { produceRecords } from '../../../src/client/records.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { searchAll } from '../../apps/console/search-all.ts'
 import { withClient } from '../../kit/admin.ts'
 import { bearer, send } from '../../kit/http.ts'
 import { freePort } from '../../kit/ports.ts'
+import { withSchemaId } from './codec.ts'
 import { millracePackage, numbered, Rest, record } from './rest.ts'
 
 const httpPort = await freePort()

@@ -2,9 +2,9 @@
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
 import { crc32c } from '../../../src/base/lib/crc32c.ts'
-import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
 import { batchOf, produceBatch, produceRecords, type RecordToProduce } from '../../../src/client/records.ts'
 import { connect, createTopics, withClient } from '../../kit/admin.ts'
+import { withSchemaId } from './codec.ts'
 import { millracePackage, numbered, Rest } from './rest.ts'
 
 const { Broker } = millracePackage

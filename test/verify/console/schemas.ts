@@ -1,10 +1,10 @@
 // Does the console show subjects, the difference between versions and decoded records, and keep the text of schemas as
 // text?
 import { join } from 'node:path'
-import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
 import { produceRecords } from '../../../src/client/records.ts'
 import { createTopics } from '../../kit/admin.ts'
 import { PASSWORDS } from '../../kit/certificates.ts'
+import { withSchemaId } from '../../services/registry/codec.ts'
 import { parse } from '../../services/registry/generated.ts'
 import { basic, Rest, record } from '../../services/registry/rest.ts'
 import { ROOT } from '../lib/verify.ts'

@@ -20,7 +20,9 @@ export async function avro({ check }: Report, count: number): Promise<void> {
   for (const [i, pair] of pairs.entries()) {
     const [verdict, printed] = lines[i]!.split('\t')
     const { text } = parse('AVRO', pair[0])
-    if ((rulesOf('AVRO', ...pair) === '') !== (verdict === 'COMPATIBLE'))
+    // Java ignores logical types, so it also takes a decimal of another scale.
+    const rules = rulesOf('AVRO', ...pair).split('; ')
+    if (rules.every((rule) => /^$|LOGICAL_TYPE_MISMATCH$/.test(rule)) !== (verdict === 'COMPATIBLE'))
       verdicts.push(`seed ${i + 1}, ${verdict}: ${pair.join(' ')}`)
     if (text !== printed) forms.push(`seed ${i + 1}: ${text} ${printed}`)
   }

@@ -1,7 +1,6 @@
 // Registers schemas on three nodes at once. The nodes have addresses of their own, two shards, and one port for their
 // registries.
 import { isDeepStrictEqual } from 'node:util'
-import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
 import { setConfigs } from '../../../src/client/admin/configs.ts'
 import { fetchRecords, produceRecords } from '../../../src/client/records.ts'
 import type { Version } from '../../../src/services/registry/state/records.ts'
@@ -9,6 +8,7 @@ import { createTopics, leadersOf, partitionsOf } from '../../kit/admin.ts'
 import { Cluster } from '../../kit/cluster.ts'
 import { freePort } from '../../kit/ports.ts'
 import { retry, until } from '../../kit/until.ts'
+import { withSchemaId } from '../../services/registry/codec.ts'
 import { numbered, Rest } from '../../services/registry/rest.ts'
 import { secondsSince } from '../lib/parts.ts'
 import type { Report } from '../lib/verify.ts'

@@ -205,8 +205,12 @@ function readerOf(options: ProduceOptions): ReadRecord {
 function encodingReader(read: ReadRecord, encode: Encode): ReadRecord {
   return (line) => {
     const record = read(line)
-    return record === null || (record.value !== null && /^\s*$/.test(line.toString('latin1'))) ? null : encode(record)
+    return record === null || (record.value !== null && line.every(isBlank)) ? null : encode(record)
   }
+}
+
+function isBlank(byte: number): boolean {
+  return byte === 0x20 || (byte >= 0x09 && byte <= 0x0d)
 }
 
 function parsePartition(text: string): number {

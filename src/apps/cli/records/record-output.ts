@@ -12,8 +12,6 @@ import { type Field, recordToLine, safe } from './record-text.ts'
 /** A command holds no more fetched records than this while its output is slow. */
 export const FETCHED_BYTES_MAX = 32 << 20
 
-const DECODED_MAX = 16
-
 export interface OutputOptions {
   readonly count?: number
   readonly maxMessages?: number
@@ -99,18 +97,15 @@ export class RecordOutput {
   }
 }
 
-/** A small record can decode to megabytes, so only a few are held at a time. */
 async function writeDecoded(
   topic: string,
   records: readonly FetchedRecord[],
   { decode, fail }: Decoding,
   write: (records: readonly FetchedRecord[]) => Promise<boolean>,
 ): Promise<boolean> {
-  const held: FetchedRecord[] = []
   try {
-    for await (const record of decode(topic, records))
-      if (held.push(record) === DECODED_MAX && !(await write(held.splice(0)))) return false
-    return await write(held)
+    for await (const decoded of decode(topic, records)) if (!(await write(decoded))) return false
+    return true
   } catch (error) {
     fail(error)
     return false

@@ -1,15 +1,20 @@
 // Decodes the records of `consume`, and encodes those of `produce`, by their schemas.
+
 import { isUtf8 } from 'node:buffer'
+import { isPromise } from 'node:util/types'
 import type { RecordPart } from '../../../base/wire/schema-id.ts'
 import type { FetchedRecord } from '../../../client/records.ts'
-import type { GetSchema, RecordCodecs } from '../../../services/registry/record-codecs.ts'
+import type { Decoded, GetSchema, RecordCodecs } from '../../../services/registry/record-codecs.ts'
 import type { GivenRecord } from '../records/record-json.ts'
 import { InputError } from '../terminal.ts'
 import { RegistryClient, type RegistryOptions, safeLines, splitVersion } from './registry-client.ts'
 
+const UTF_8 = new TextDecoder()
 const NOTICES_MAX = 10
+/** A small record can decode to megabytes, so the records are handed on in parts of about this size. */
+const HELD_BYTES_MAX = 256 << 10
 
-export type Decode = (topic: string, records: readonly FetchedRecord[]) => AsyncIterable<FetchedRecord>
+export type Decode = (topic: string, records: readonly FetchedRecord[]) => AsyncIterable<FetchedRecord[]>
 export type Encode = (record: GivenRecord) => GivenRecord
 
 export interface EncodingOptions extends RegistryOptions {
@@ -33,9 +38,8 @@ export async function decoderOf(
     failure ?? getSchema(path).catch(({ message }: Error) => (failure = message))
   const codecs = await codecsOf(isDemanded ? getSchema : tolerant)
   const noticed = new Set<string>()
-  const partOf = async (topic: string, record: FetchedRecord, part: RecordPart) => {
-    const decoded = await codecs.decode(topic, record, part, options.logicalTypes)
-    if (decoded !== null && 'json' in decoded) return Buffer.from(decoded.json)
+  const textOf = (decoded: Decoded | null, record: FetchedRecord, part: RecordPart) => {
+    if (decoded !== null && 'value' in decoded) return Buffer.from(decoded.value)
     if (decoded !== null && noticed.size < NOTICES_MAX && !noticed.has(decoded.problem)) {
       noticed.add(decoded.problem)
       notify(
@@ -44,9 +48,24 @@ export async function decoderOf(
     }
     return record[part]
   }
+  const form = options.logicalTypes ? 'logical' : 'json'
   return async function* (topic, records) {
-    for (const record of records)
-      yield { ...record, key: await partOf(topic, record, 'key'), value: await partOf(topic, record, 'value') }
+    const decodeKey = codecs.decoder(topic, 'key', form)
+    const decodeValue = codecs.decoder(topic, 'value', form)
+    const held: FetchedRecord[] = []
+    let heldBytes = 0
+    for (const record of records) {
+      const ofKey = decodeKey(record)
+      const key = textOf(isPromise(ofKey) ? await ofKey : ofKey, record, 'key')
+      const ofValue = decodeValue(record)
+      const value = textOf(isPromise(ofValue) ? await ofValue : ofValue, record, 'value')
+      held.push({ ...record, key, value })
+      heldBytes += (key?.length ?? 0) + (value?.length ?? 0)
+      if (heldBytes < HELD_BYTES_MAX) continue
+      yield held.splice(0)
+      heldBytes = 0
+    }
+    yield held
   }
 }
 
@@ -68,8 +87,8 @@ export async function encoderOf(topic: string, options: EncodingOptions): Promis
     return (json: GivenRecord['value']) => {
       if (json === null || encode === null) return json
       try {
-        if (!isUtf8(Buffer.from(json))) throw new Error(`the ${part} is not UTF-8`)
-        return encode(new TextDecoder().decode(Buffer.from(json)))
+        if (typeof json !== 'string' && !isUtf8(json)) throw new Error(`the ${part} is not UTF-8`)
+        return encode(typeof json === 'string' ? json : UTF_8.decode(json))
       } catch (error) {
         return fail(error)
       }

@@ -87,7 +87,7 @@ function bytesOf({ key, value, headers, decoded }: StoredRecord): number {
   const headerBytes = 100
   const ofHeaders = headers.reduce((sum, each) => sum + headerBytes + each.key.length + (each.value?.length ?? 0), 0)
   const ofJson = [decoded?.key, decoded?.value].reduce(
-    (sum, each) => sum + (each && 'json' in each ? each.json.length : 0),
+    (sum, each) => sum + (each && 'value' in each ? each.value.length : 0),
     0,
   )
   return (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders + ofJson

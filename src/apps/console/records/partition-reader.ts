@@ -1,5 +1,6 @@
 // Reads a partition one small fetch at a time, and copies only the records that are wanted out of their batches.
 
+import { isPromise } from 'node:util/types'
 import { decompressedBatch } from '../../../base/compression/record-batches.ts'
 import { freeIfAlone, freeNow } from '../../../base/lib/free-now.ts'
 import { FRAME_SIZE_BYTES } from '../../../base/model/protocol-values.ts'
@@ -13,7 +14,7 @@ import {
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import { hasSchemaId, type RecordPart } from '../../../base/wire/schema-id.ts'
 import { type FetchedRecord, recordAt } from '../../../client/records.ts'
-import type { Decoded, RecordCodecs } from '../../../services/registry/record-codecs.ts'
+import type { Decoded, DecodePart } from '../../../services/registry/record-codecs.ts'
 import type { Uncommitted } from './responses.ts'
 import { type BatchSource, fetchBatches, type StoredBatch } from './stored-batches.ts'
 
@@ -107,9 +108,8 @@ export class PartitionReader {
     const bytes = Buffer.from(plain.buffer, plain.byteOffset, plain.length)
     this.bytes += bytes.length
     const base = batchBaseOffset(stored, 0)
-    const { registry } = this.#source
-    const codecs = registry !== undefined && hasSchemaId(bytes) ? await registry.codecs() : null
-    if (codecs === null && this.#filter?.mayMatch(bytes) === false) {
+    const decoders = await this.#decodersFor(bytes)
+    if (decoders === null && this.#filter?.mayMatch(bytes) === false) {
       const offsets = Math.min(to, batchLastOffset(stored, 0) + 1) - Math.max(from, base)
       this.searched += Math.max(0, Math.min(offsets, batchRecordCount(stored, 0)))
       if (plain !== batch) freeNow(plain)
@@ -123,21 +123,32 @@ export class PartitionReader {
       if (offset >= to) break
       if (offset < from) continue
       this.searched++
-      if (codecs === null && this.#filter?.matches(bytes, cursor) === false) continue
+      if (decoders === null && this.#filter?.matches(bytes, cursor) === false) continue
       cursor.rewindHeaders()
-      const record = { ...recordAt(bytes, view, cursor), partition: this.partition, transaction }
-      if (!(codecs === null ? visit(record) : await this.#visitDecoded(record, codecs, visit))) return offset
+      const { partition } = this
+      const record = Object.assign(recordAt(bytes, view, cursor), { partition, transaction })
+      if (decoders === null) {
+        if (visit(record)) continue
+        return offset
+      }
+      const ofKey = decoders.key(record)
+      const key = isPromise(ofKey) ? await ofKey : ofKey
+      const ofValue = decoders.value(record)
+      const value = isPromise(ofValue) ? await ofValue : ofValue
+      if (!this.#visitDecoded(Object.assign(record, { decoded: { key, value } }), visit)) return offset
     }
     return null
   }
 
-  async #visitDecoded(stored: StoredRecord, codecs: RecordCodecs, visit: Visit): Promise<boolean> {
-    const { topic } = this.#source
-    const decoded = {
-      key: await codecs.decode(topic, stored, 'key'),
-      value: await codecs.decode(topic, stored, 'value'),
-    }
-    const record = { ...stored, decoded }
+  /** Resolves to null if the batch needs none. */
+  async #decodersFor(batch: Buffer): Promise<Record<RecordPart, DecodePart> | null> {
+    const { registry, topic } = this.#source
+    if (registry === undefined || !hasSchemaId(batch)) return null
+    const codecs = await registry.codecs()
+    return { key: codecs.decoder(topic, 'key', 'logical'), value: codecs.decoder(topic, 'value', 'logical') }
+  }
+
+  #visitDecoded(record: StoredRecord, visit: Visit): boolean {
     if (this.#filter?.matchesDecoded(record) !== false && !visit(record)) return false
     if (performance.now() < this.#decodeUntilMs) return true
     this.bytes += READ_BYTES_MAX

@@ -4,6 +4,7 @@
 // Invariant: without a schema id, shown text is the stored UTF-8. So a filter may skip such a batch if its bytes lack
 // the text.
 
+import { bufferOf } from '../../../base/lib/view-of.ts'
 import type { ShownBytes } from '../../../base/model/shown-bytes.ts'
 import type { RecordPart } from '../../../base/wire/schema-id.ts'
 import { shownBytes } from '../../../client/shown-bytes.ts'
@@ -16,6 +17,8 @@ export interface Size {
   readonly bytesMax: number
   readonly headersMax: number
 }
+
+type Finder = (part: Uint8Array | string) => boolean
 
 export function messageFrom(record: StoredRecord, { bytesMax, headersMax }: Size): Message {
   const { partition, offset, timestampMs, headers, transaction } = record
@@ -34,17 +37,18 @@ export function messageFrom(record: StoredRecord, { bytesMax, headersMax }: Size
 }
 
 function shownPart(record: StoredRecord, part: RecordPart, bytesMax: number): ShownBytes | null {
-  const shown = shownBytes(readable(record, part), bytesMax)
+  const readable = readablePart(record, part)
+  const shown = shownBytes(typeof readable === 'string' ? Buffer.from(readable) : readable, bytesMax)
   const decoded = record.decoded?.[part]
   if (!shown || !decoded) return shown
-  return 'json' in decoded
+  return 'value' in decoded
     ? { ...shown, storedBytes: record[part]!.length, schema: { id: decoded.id } }
     : { ...shown, schema: decoded }
 }
 
-function readable(record: StoredRecord, part: RecordPart): Uint8Array | null {
+function readablePart(record: StoredRecord, part: RecordPart): Uint8Array | string | null {
   const decoded = record.decoded?.[part]
-  return decoded && 'json' in decoded ? Buffer.from(decoded.json) : record[part]
+  return decoded && 'value' in decoded ? decoded.value : record[part]
 }
 
 /** Returns null if the query asks for all records. A record must match both `key` and `text`. */
@@ -57,15 +61,14 @@ export function filterOf(query: Query): Filter | null {
   if (terms.length === 0) return null
   return {
     mayMatch: (batch) => terms.every(({ isIn }) => isIn(batch)),
-    matchesDecoded(record) {
-      const headers = record.headers.flatMap(({ key, value }) => [key, value])
-      const parts = { key: [readable(record, 'key')], value: [readable(record, 'value')], headers }
-      return terms.every(({ isIn, place }) =>
-        (place === 'any' ? Object.values(parts).flat() : parts[place]).some(
-          (part) => part !== null && isIn(Buffer.from(part)),
-        ),
-      )
-    },
+    matchesDecoded: (record) =>
+      terms.every(({ isIn, place }) => {
+        const has = (part: Uint8Array | string | null) => part !== null && isIn(part)
+        const looksIn = (part: typeof place) => place === 'any' || place === part
+        if (looksIn('key') && has(readablePart(record, 'key'))) return true
+        if (looksIn('value') && has(readablePart(record, 'value'))) return true
+        return looksIn('headers') && record.headers.some(({ key, value }) => has(key) || has(value))
+      }),
     matches: (batch, cursor) =>
       terms.every(({ isIn, place }) => {
         const has = (at: number, length: number) => length > 0 && isIn(batch.subarray(at, at + length))
@@ -81,15 +84,17 @@ export function filterOf(query: Query): Filter | null {
   }
 }
 
-function exactFinder(text: string): (bytes: Buffer) => boolean {
+function exactFinder(text: string): Finder {
   const wanted = Buffer.from(text)
-  return (bytes) => bytes.includes(wanted)
+  return (part) => (typeof part === 'string' ? part.includes(text) : bufferOf(part).includes(wanted))
 }
 
-/** The pattern has the UTF-8 of each letter in both cases, so the bytes need no decoding. */
-function caselessFinder(text: string): (bytes: Buffer) => boolean {
-  const escaped = (letter: string) => Buffer.from(letter).toString('hex').replace(/../g, '\\x$&')
+/** The pattern for bytes has the UTF-8 of each letter in both cases, so they need no decoding. */
+function caselessFinder(text: string): Finder {
   const letters = Array.from(text, (letter) => new Set([letter, letter.toLowerCase(), letter.toUpperCase()]))
-  const pattern = new RegExp(letters.map((cases) => `(?:${Array.from(cases, escaped).join('|')})`).join(''))
-  return (bytes) => pattern.test(bytes.toString('latin1'))
+  const patternOf = (escaped: (letter: string) => string) =>
+    new RegExp(letters.map((cases) => `(?:${Array.from(cases, escaped).join('|')})`).join(''))
+  const inText = patternOf(RegExp.escape)
+  const inBytes = patternOf((letter) => Buffer.from(letter).toString('hex').replace(/../g, '\\x$&'))
+  return (part) => (typeof part === 'string' ? inText.test(part) : inBytes.test(bufferOf(part).toString('latin1')))
 }

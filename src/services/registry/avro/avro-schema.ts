@@ -1,22 +1,27 @@
 // An Avro schema. Pure.
 import { isDeeperThan } from '../../../base/model/json-depth.ts'
-import { parseJson, withExactNumbers } from '../format/json.ts'
+import type { Codecs, Decoder, Encoder } from '../codec/codecs.ts'
+import { type Form, Input } from '../codec/input.ts'
+import { bytesOf, type Output } from '../codec/output.ts'
+import { plainOf } from '../codec/plain.ts'
+import { parseJson, parseValue, withExactNumbers } from '../format/json.ts'
 import { DEPTH_MAX, invalid, type Origin, type Problem, type Schema } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
-import { Input, varint } from '../format/varint.ts'
 import { AvroCheck } from './compatibility.ts'
-import { decodeAvro, decodeAvroValue } from './decode.ts'
-import { encodeAvro } from './encode.ts'
+import { AvroReaders } from './decode.ts'
+import { AvroWriters } from './encode.ts'
 import { Parser } from './parse.ts'
 import { printAvro } from './print.ts'
 import { type Named, nameOf, type Type } from './types.ts'
 
-export class AvroSchema implements Schema {
+export class AvroSchema implements Schema, Codecs {
   readonly text: string
   readonly #root: Type
   /** The types of this schema and of all that it refers to. */
   readonly #types: ReadonlyMap<string, Named>
   readonly #importedNames: readonly string[]
+  /** A big-decimal keeps the zeros at the end of a number, so its JSON must be read with all digits. */
+  readonly #hasBigDecimal: boolean
 
   constructor(text: string, imports: ReadonlyMap<string, AvroSchema>, origin: Origin) {
     for (const schema of imports.values()) step(2 * schema.#types.size)
@@ -26,6 +31,7 @@ export class AvroSchema implements Schema {
     this.#types = new Map([...imported, ...parser.defined])
     this.#importedNames = [...imported.keys()].filter((name) => !parser.defined.has(name))
     this.text = printAvro(this.#root, this.#importedNames, false)
+    this.#hasBigDecimal = this.text.includes('big-decimal') || imports.values().some((each) => each.#hasBigDecimal)
     // A type is printed where it is first used, which may be deeper than where it was defined.
     if (isDeeperThan(this.text, DEPTH_MAX)) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
   }
@@ -47,25 +53,39 @@ export class AvroSchema implements Schema {
     return new AvroCheck().problems(this.#root, writer.#root, nameOf(this.#root))
   }
 
-  decode(payload: Buffer, showsLogical = true): string {
-    return decodeAvro(this.#root, this.#binaryOf(payload), showsLogical)
+  decoder(form: Form): Decoder {
+    const read = new AvroReaders(form).of(this.#root)
+    const isBare = this.#isBare
+    return (bytes, at) => {
+      const input = isBare ? new Input(withLength(bytes.subarray(at)), 0, form) : new Input(bytes, at, form)
+      const value = read(input)
+      if (input.left > 0) invalid(`${input.left} bytes follow the record`)
+      return form === 'value' ? value : JSON.stringify(value)
+    }
   }
 
-  decodeValue(payload: Buffer): unknown {
-    return decodeAvroValue(this.#root, this.#binaryOf(payload))
-  }
-
-  encode(json: string): Uint8Array {
-    return this.encodeValue(parseJson(json))
-  }
-
-  encodeValue(tree: unknown): Uint8Array {
-    const input = new Input(encodeAvro(this.#root, tree))
-    return input.take(this.#root.kind === 'bytes' ? input.count() : input.left)
+  encoder(): Encoder {
+    const root = this.#root
+    const writeWhole = new AvroWriters('value').of(root)
+    const write = (value: unknown, output: Output) => void writeWhole(plainOf(value), output)?.refuse(nameOf(root))
+    const writeBare = (value: unknown, output: Output) => {
+      const input = new Input(bytesOf((whole) => write(value, whole)))
+      output.bytes(input.take(input.count()))
+    }
+    const writeValue = this.#isBare ? writeBare : write
+    const parse = this.#hasBigDecimal ? parseJson : parseValue
+    return { writeValue, writeJson: (json, output) => writeValue(parse(json), output) }
   }
 
   /** Confluent's serializers write a value of the schema `"bytes"` without its length. */
-  #binaryOf(payload: Buffer): Buffer {
-    return this.#root.kind === 'bytes' ? Buffer.concat([varint(payload.length), payload]) : payload
+  get #isBare(): boolean {
+    return this.#root.kind === 'bytes'
   }
+}
+
+function withLength(bytes: Buffer): Buffer {
+  return bytesOf((output) => {
+    output.zigzag(bytes.length)
+    output.bytes(bytes)
+  })
 }

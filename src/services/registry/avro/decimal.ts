@@ -1,19 +1,24 @@
 // Avro's decimals: an unscaled integer in two's complement. They are shown as strings, whose digits every JSON reader
 // keeps. Pure.
+import { Input } from '../codec/input.ts'
+import { type Decimal, DIGITS_MAX, decimalOf, rescaled } from '../codec/numbers.ts'
+import { bytesOf } from '../codec/output.ts'
 import { digitsOf, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
-import { Input, varint } from '../format/varint.ts'
 import type { Logical } from './types.ts'
 
-const DIGITS_MAX = 2000
+/** `Buffer` reads and writes an integer of up to this many bytes as a number. */
+const NUMBER_BYTES = 6
 
-/** `size` is that of a fixed. */
-export function decimal(properties: JsonObject, size: number | undefined): Logical<Buffer> {
-  const precision = integerOf(properties.precision ?? `${DIGITS_MAX}`)
-  const scale = integerOf(properties.scale ?? '0')
+/** `size` is that of a fixed. Avro ignores a decimal whose precision or scale is no integer. */
+export function decimal(properties: JsonObject, size: number | undefined): Logical<Buffer> | undefined {
+  const precision = numberOf(properties.precision ?? `${DIGITS_MAX}`)
+  const scale = numberOf(properties.scale ?? '0')
+  if (!Number.isInteger(precision) || !Number.isInteger(scale)) return undefined
   return {
     wanted: `a decimal of at most ${precision} digits, ${scale} of them behind the point`,
+    unit: `a decimal of the scale ${scale}`,
     isOnlyForm: true,
     show: (bytes) => textOf(bytes, scale),
     read(json) {
@@ -21,10 +26,9 @@ export function decimal(properties: JsonObject, size: number | undefined): Logic
       if (given === null) return null
       requireShort(scale)
       step(Math.abs(scale - given.scale))
-      const factor = 10n ** BigInt(Math.abs(scale - given.scale))
-      if (given.scale > scale && given.unscaled % factor !== 0n) return null
-      const unscaled = given.scale > scale ? given.unscaled / factor : given.unscaled * factor
-      return `${unscaled}`.replace('-', '').length > precision ? null : bytesOf(unscaled, size)
+      const unscaled = rescaled(given, scale)
+      if (unscaled === null || `${unscaled < 0n ? -unscaled : unscaled}`.length > precision) return null
+      return twosComplementOf(unscaled, size)
     },
   }
 }
@@ -32,6 +36,7 @@ export function decimal(properties: JsonObject, size: number | undefined): Logic
 /** Each value has its own scale. */
 export const bigDecimal: Logical<Buffer> = {
   wanted: 'a decimal',
+  unit: 'a big-decimal',
   isOnlyForm: true,
   show(bytes) {
     const input = new Input(bytes)
@@ -40,44 +45,46 @@ export const bigDecimal: Logical<Buffer> = {
   read(json) {
     const given = partsOf(json)
     if (given === null) return null
-    const bytes = bytesOf(given.unscaled)!
-    return Buffer.concat([varint(bytes.length), bytes, varint(given.scale)])
+    const bytes = twosComplementOf(given.unscaled)!
+    return bytesOf((output) => {
+      output.zigzag(bytes.length)
+      output.bytes(bytes)
+      output.zigzag(given.scale)
+    })
   },
 }
 
-function integerOf(json: unknown): number {
-  const value = Number(typeof json === 'string' ? json : (digitsOf(json) ?? Number.NaN))
-  return Number.isInteger(value) ? value : invalid('the precision or the scale of a decimal is not an integer')
+function numberOf(json: unknown): number {
+  return Number(typeof json === 'string' ? json : (digitsOf(json) ?? Number.NaN))
 }
 
-function partsOf(json: unknown): { unscaled: bigint; scale: number } | null {
-  const text = typeof json === 'string' ? json : (digitsOf(json) ?? '')
-  const [, whole, fraction = '', exponent = 0] = /^([+-]?\d+)(?:\.(\d+))?(?:e([+-]?\d{1,3}))?$/i.exec(text) ?? []
-  if (whole === undefined) return null
-  requireShort(text.length)
-  return { unscaled: BigInt(whole + fraction), scale: fraction.length - Number(exponent) }
+/** A number stands for its shortest digits, which are the ones that its writer has meant. */
+function partsOf(json: unknown): Decimal | null {
+  return decimalOf(typeof json === 'string' || typeof json === 'number' ? `${json}` : (digitsOf(json) ?? ''))
 }
 
-function bytesOf(unscaled: bigint, size?: number): Buffer | null {
+function twosComplementOf(unscaled: bigint, size?: number): Buffer | null {
   const least = ((unscaled < 0n ? ~unscaled : unscaled).toString(2).length >> 3) + 1
   const length = size ?? least
   requireShort(length)
-  return length < least
-    ? null
-    : Buffer.from(
-        BigInt.asUintN(8 * length, unscaled)
-          .toString(16)
-          .padStart(2 * length, '0'),
-        'hex',
-      )
+  if (length < least) return null
+  const digits = BigInt.asUintN(8 * length, unscaled).toString(16)
+  return Buffer.from(digits.padStart(2 * length, '0'), 'hex')
 }
 
 function textOf(bytes: Buffer, scale: number): string {
-  for (const count of [bytes.length, scale]) requireShort(count)
-  const unscaled = BigInt.asIntN(8 * bytes.length, BigInt(`0x0${bytes.toString('hex')}`))
-  if (scale <= 0) return `${unscaled * 10n ** BigInt(-scale)}`
-  const digits = `${unscaled}`.replace('-', '').padStart(scale + 1, '0')
-  return `${unscaled < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`
+  const { length } = bytes
+  requireShort(length)
+  requireShort(scale)
+  const isShort = length > 0 && length <= NUMBER_BYTES
+  const unscaled = isShort
+    ? bytes.readIntBE(0, length)
+    : BigInt.asIntN(8 * length, BigInt(`0x0${bytes.toString('hex')}`))
+  const digits = `${unscaled < 0 ? -unscaled : unscaled}`
+  const sign = unscaled < 0 ? '-' : ''
+  if (scale <= 0) return digits === '0' ? digits : `${sign}${digits}${'0'.repeat(-scale)}`
+  const padded = digits.padStart(scale + 1, '0')
+  return `${sign}${padded.slice(0, -scale)}.${padded.slice(-scale)}`
 }
 
 function requireShort(digits: number): void {

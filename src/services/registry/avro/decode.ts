@@ -1,113 +1,150 @@
-// Decodes Avro's binary as a program's value, or as JSON text, both of which encode.ts takes back. Pure.
-//
-// A few bytes can claim billions of items that take no room, so the limit is on the output, which every item adds to.
-import { DECODED_CHARACTERS_MAX, DEPTH_MAX, invalid } from '../format/schema.ts'
-import { integerOf } from '../format/values.ts'
-import { Input } from '../format/varint.ts'
+// Compiles an Avro type to a reader of its binary. Its results are what encode.ts takes back. Pure.
+import { CONTAINER_ROOM, type Form, type Read, roomOf } from '../codec/input.ts'
+import { printable } from '../codec/numbers.ts'
+import { ByType, objectReader } from '../codec/objects.ts'
+import { setOwn } from '../codec/plain.ts'
+import { invalid } from '../format/schema.ts'
 import { logicalBytesOf, logicalNumberOf } from './logical.ts'
-import { nameOf, type Type } from './types.ts'
+import { hasPlainValues, type RecordType, type Type, type Union } from './types.ts'
 
-const ITEMS_MAX = 1 << 20
+/** A float times each of these is exact. One of them gives a float of a usual size seven digits before the point. */
+const POWERS = Array.from({ length: 13 }, (_, exponent) => 10 ** exponent)
 
-/** Builds the output from the inside out. */
-interface Form<Output> {
-  scalar(value: unknown): Output
-  array(items: Output[]): Output
-  object(entries: [string, Output][]): Output
-}
+export class AvroReaders {
+  readonly #form: Form
+  readonly #records = new ByType((type: RecordType) => this.#record(type))
 
-const VALUE: Form<unknown> = {
-  scalar: (value) => value,
-  array: (items) => items,
-  object: Object.fromEntries,
-}
-
-export function decodeAvroValue(root: Type, payload: Buffer): unknown {
-  return decode(root, payload, false, VALUE)
-}
-
-export function decodeAvro(root: Type, payload: Buffer, showsLogical: boolean): string {
-  let length = 0
-  const counted = (text: string) => {
-    length += text.length + 1
-    return length > DECODED_CHARACTERS_MAX ? invalid('its JSON is too long') : text
-  }
-  return decode<string>(root, payload, showsLogical, {
-    scalar: (value) => counted(jsonOf(value)),
-    array: (items) => `[${items.join()}]`,
-    object: (entries) => `{${entries.map(([key, item]) => `${counted(JSON.stringify(key))}:${item}`).join()}}`,
-  })
-}
-
-function decode<Output>(root: Type, payload: Buffer, showsLogical: boolean, form: Form<Output>): Output {
-  const input = new Input(payload)
-  let itemCount = 0
-
-  function read(type: Type, depth: number): Output {
-    if (depth > DEPTH_MAX) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
-    if (++itemCount > ITEMS_MAX) invalid('its JSON is too long')
-    if (type.kind === 'union') return readUnion(type.branches, depth)
-    if (type.kind === 'record')
-      return form.object(type.fields.map((field) => [field.name, read(field.type, depth + 1)]))
-    if (!('items' in type)) return form.scalar(scalar(type, input, showsLogical))
-    if (type.kind === 'array') return form.array(readBlocks(() => read(type.items, depth + 1)))
-    return form.object(readBlocks(() => [input.take(input.count()).toString(), read(type.items, depth + 1)]))
+  constructor(form: Form) {
+    this.#form = form
   }
 
-  /** An optional value is plain. Among several types, the value is wrapped in the name of its own. */
-  function readUnion(branches: readonly Type[], depth: number): Output {
-    const branch = branches[input.count()] ?? invalid('a union has no such branch')
-    const isWrapped = branch.kind !== 'null' && branches.some((other) => other !== branch && other.kind !== 'null')
-    const value = read(branch, depth)
-    return isWrapped ? form.object([[nameOf(branch), value]]) : value
-  }
-
-  function readBlocks<Item>(readItem: () => Item): Item[] {
-    const items: Item[] = []
-    for (let count = input.count(); count !== 0; count = input.count()) {
-      // A negative count is followed by the block's size in bytes.
-      if (count < 0) input.long()
-      for (let i = 0; i < Math.abs(count); i++) items.push(readItem())
+  of(type: Type): Read {
+    const isValue = this.#form === 'value'
+    switch (type.kind) {
+      case 'null':
+        return () => null
+      case 'boolean':
+        return (input) => input.byte() !== 0
+      case 'int':
+      case 'long':
+        return this.#integer(type)
+      case 'float':
+        return isValue ? readFloat : (input) => printable(readFloat(input))
+      case 'double':
+        return isValue ? readDouble : (input) => printable(readDouble(input))
+      case 'string':
+        return (input) => input.utf8(input.count())
+      case 'bytes':
+      case 'fixed':
+        return this.#bytes(type)
+      case 'enum':
+        return (input) => {
+          const symbol = type.symbols[input.count()] ?? invalid(`${type.name} has no such symbol`)
+          if (!isValue) input.occupy(symbol.length)
+          return symbol
+        }
+      case 'array':
+        return arrayReader(this.of(type.items), roomOf('', this.#form))
+      case 'map':
+        return mapReader(this.of(type.items), roomOf('', this.#form))
+      case 'union':
+        return this.#union(type)
+      case 'record':
+        return this.#records.of(type)
     }
+  }
+
+  #record({ fields }: RecordType): Read {
+    const room = fields.reduce((sum, { name }) => sum + roomOf(name, this.#form), CONTAINER_ROOM)
+    const readers = fields.map(({ name, type }) => ({ name, read: this.of(type) }))
+    return objectReader(readers, room)
+  }
+
+  #union(union: Union): Read {
+    const isPlain = hasPlainValues(union)
+    const readers = union.branches.map((branch): Read => {
+      const read = this.of(branch)
+      if (isPlain || branch.kind === 'null') return read
+      const name = 'name' in branch ? branch.name : branch.kind
+      const room = CONTAINER_ROOM + roomOf(name, this.#form)
+      return (input) => {
+        input.occupy(room)
+        const wrapper = {}
+        setOwn(wrapper, name, read(input))
+        return wrapper
+      }
+    })
+    return (input) => (readers[input.count()] ?? invalid('a union has no such branch'))(input)
+  }
+
+  #integer(type: Type): Read {
+    if (this.#form === 'value') return (input) => input.zigzag()
+    const logical = this.#form === 'logical' ? logicalNumberOf(type) : undefined
+    return (input) => {
+      const value = input.zigzag()
+      return logical?.show(value) ?? (typeof value === 'bigint' ? JSON.rawJSON(`${value}`) : value)
+    }
+  }
+
+  #bytes(type: Type): Read {
+    const size = type.kind === 'fixed' ? type.size : null
+    const logical = logicalBytesOf(type)
+    if (logical === undefined || !(logical.isOnlyForm || this.#form === 'logical'))
+      return (input) => input.latin1(size ?? input.count())
+    return (input) => {
+      const shown = logical.show(input.take(size ?? input.count()))
+      // A decimal's scale can make a long text of one byte.
+      if (typeof shown === 'string') input.occupy(shown.length >> (this.#form === 'value' ? 3 : 0))
+      return shown
+    }
+  }
+}
+
+const readDouble: Read<number> = (input) => input.fixed(8).getFloat64(0, true)
+
+/** A float is given with seven digits if those are enough to tell it from its neighbours, so 0.1 stays 0.1. */
+const readFloat: Read<number> = (input) => {
+  const exact = input.fixed(4).getFloat32(0, true)
+  const size = Math.abs(exact)
+  if (size === 0) return exact
+  let exponent = 0
+  while (exponent < POWERS.length && size * POWERS[exponent]! < 1e6) exponent++
+  const power = size < 1e7 ? POWERS[exponent] : undefined
+  const short =
+    power === undefined ? Number(exact.toPrecision(7)) : (Math.sign(exact) * Math.round(size * power)) / power
+  return Math.fround(short) === exact ? short : exact
+}
+
+/** Returns the number of items in the next block, which is 0 at the end. */
+const readBlockLength: Read<number> = (input) => {
+  const count = input.count()
+  // A negative count is followed by the block's size in bytes.
+  if (count < 0) input.zigzag()
+  return Math.abs(count)
+}
+
+function arrayReader(readItem: Read, itemRoom: number): Read {
+  return (input) => {
+    input.enter(CONTAINER_ROOM)
+    const items: unknown[] = []
+    for (let count = readBlockLength(input); count > 0; count = readBlockLength(input)) {
+      input.occupy(count * itemRoom)
+      for (let i = 0; i < count; i++) items.push(readItem(input))
+    }
+    input.depth--
     return items
   }
-
-  const output = read(root, 0)
-  if (input.left > 0) invalid(`${input.left} bytes follow the record`)
-  return output
 }
 
-function scalar(type: Type, input: Input, showsLogical: boolean): unknown {
-  switch (type.kind) {
-    case 'null':
-      return null
-    case 'boolean':
-      return input.take(1)[0] !== 0
-    case 'int':
-    case 'long': {
-      const value = input.long()
-      return (showsLogical && logicalNumberOf(type)?.show(value)) || integerOf(value)
+function mapReader(readItem: Read, itemRoom: number): Read {
+  return (input) => {
+    input.enter(CONTAINER_ROOM)
+    const map = {}
+    for (let count = readBlockLength(input); count > 0; count = readBlockLength(input)) {
+      input.occupy(count * itemRoom)
+      for (let i = 0; i < count; i++) setOwn(map, input.utf8(input.count()), readItem(input))
     }
-    case 'float': {
-      const exact = input.take(4).readFloatLE()
-      const short = Number(exact.toPrecision(7))
-      return Object.is(Math.fround(short), exact) ? short : exact
-    }
-    case 'double':
-      return input.take(8).readDoubleLE()
-    case 'enum':
-      return type.symbols[input.count()] ?? invalid(`${type.name} has no such symbol`)
-    default: {
-      const bytes = input.take(type.kind === 'fixed' ? type.size : input.count())
-      if (bytes.length > DECODED_CHARACTERS_MAX) invalid('its JSON is too long')
-      const logical = logicalBytesOf(type)
-      const shown = showsLogical || logical?.isOnlyForm ? logical?.show(bytes) : null
-      return shown ?? bytes.toString(type.kind === 'string' ? 'utf8' : 'latin1')
-    }
+    input.depth--
+    return map
   }
-}
-
-function jsonOf(value: unknown): string {
-  if (typeof value === 'bigint') return `${value}`
-  return typeof value === 'number' && !Number.isFinite(value) ? `"${value}"` : JSON.stringify(value)
 }

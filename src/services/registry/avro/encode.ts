@@ -1,179 +1,216 @@
-// Encodes parsed JSON, or a program's value, as Avro's binary. Bytes may be strings of the characters 0 to 255, as in
-// Avro's own JSON. Pure.
-import { digitsOf, excerpt, isObject, type JsonObject } from '../format/json.ts'
-import { DEPTH_MAX, invalid, SchemaError } from '../format/schema.ts'
-import { counted, step } from '../format/steps.ts'
-import { bufferOf, isBytes } from '../format/values.ts'
-import { varint } from '../format/varint.ts'
-import { logicalBytesOf, logicalNumberOf } from './logical.ts'
-import { type Field, nameOf, type RecordType, type Type } from './types.ts'
+// Compiles an Avro type to a writer of parsed JSON and of a program's values. Bytes may be strings of the characters 0
+// to 255, as in Avro's own JSON. Pure.
+import { hasNoField, type Mismatch, missing, mustBe, WELL_FORMED, type Write } from '../codec/mismatch.ts'
+import { doubleOf, exactInteger, isPrintedAs, isWithinFloat } from '../codec/numbers.ts'
+import { ByType, objectWriter } from '../codec/objects.ts'
+import { bytesOf, type Output } from '../codec/output.ts'
+import { isAbsent, isBytes, plainOf } from '../codec/plain.ts'
+import { Digits, isObject, type JsonObject } from '../format/json.ts'
+import { step } from '../format/steps.ts'
+import { logicalBytesOf, logicalNumberOf, wantedBy } from './logical.ts'
+import type { Field, RecordType, Type } from './types.ts'
+import { Strain, unionWriter } from './unions.ts'
 
-interface Place {
-  readonly path: string
-  readonly depth: number
-  /** Java checks a default loosely: it may have unknown fields, and any string stands for bytes or a symbol. */
-  readonly isLoose: boolean
-  /** A default has the underlying value of a logical type. */
-  readonly isDefault: boolean
-}
+/**
+ * A `default` has the underlying value of a logical type, and may have unknown fields. Java's `check` of it is looser
+ * still: any string stands for bytes or a symbol.
+ */
+type Purpose = 'value' | 'default' | 'check'
 
-const FAILURE_STEPS = 50
-const NOTHING = Buffer.alloc(0)
+const NOT_LATIN_1 = /[^\0-\xff]/
 
-/** A union's value is plain, or wrapped as `{"type": value}`. A missing field takes its default. */
-export function encodeAvro(type: Type, value: unknown): Buffer {
-  return encode(type, value, { path: nameOf(type), depth: 0, isLoose: false, isDefault: false })
-}
+export class AvroWriters {
+  readonly #purpose: Purpose
+  readonly #ofDefaults: AvroWriters
+  readonly #named = new ByType((type: Type) => (type.kind === 'record' ? this.#record(type) : this.#scalar(type)))
 
-export function checkDefault(field: Field): void {
-  encode(field.type, field.default, { path: field.name, depth: 0, isLoose: true, isDefault: true })
-}
+  constructor(purpose: Purpose) {
+    this.#purpose = purpose
+    this.#ofDefaults = purpose === 'value' ? new AvroWriters('default') : this
+  }
 
-function encode(type: Type, value: unknown, place: Place): Buffer {
-  if (place.depth > DEPTH_MAX) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
-  const bytes = bytesOf(type, value, place)
-  step((bytes?.length ?? 0) >> 4)
-  if (bytes !== null) return bytes
-  step(FAILURE_STEPS)
-  const wanted = place.isLoose ? nameOf(type) : counted(wantedBy(type))
-  return invalid(`${place.path} ${value === undefined ? 'is missing' : `must be ${wanted}, and is ${excerpt(value)}`}`)
-}
-
-function wantedBy(type: Type): string {
-  if (type.kind === 'union') return `[${type.branches.map(wantedBy).join(', ')}]`
-  if (type.kind === 'enum') return `one of ${type.symbols.join(', ')}`
-  return (logicalBytesOf(type) ?? logicalNumberOf(type))?.wanted ?? nameOf(type)
-}
-
-/** Returns null if the value has another type. */
-function bytesOf(type: Type, value: unknown, place: Place): Buffer | null {
-  step(typeof value === 'string' ? 5 + (value.length >> 4) : 5)
-  const logical = place.isDefault ? undefined : logicalBytesOf(type)
-  const converted = logical?.read(value)
-  if (converted) return type.kind === 'fixed' ? converted : sized(converted)
-  if (logical?.isOnlyForm) return null
-  switch (type.kind) {
-    case 'null':
-      return value === null ? NOTHING : null
-    case 'boolean':
-      return typeof value === 'boolean' ? Buffer.of(Number(value)) : null
-    case 'int':
-    case 'long': {
-      const digits = digitsOf(value) ?? (place.isDefault ? null : logicalNumberOf(type)?.read(value))
-      return integer(`${digits ?? ''}`, type.kind === 'int' ? 32 : 64)
+  /** A union's value is plain, or wrapped as `{"type": value}`. A missing field takes its default. */
+  of(type: Type): Write {
+    if (type.kind === 'union') {
+      const isValue = this.#purpose === 'value'
+      return unionWriter(type, (branch) => (isValue ? this.of(branch) : unstrained(this.of(branch))), isValue)
     }
-    case 'float':
-    case 'double': {
-      const number = floatOf(value)
-      const Floats = type.kind === 'float' ? Float32Array : Float64Array
-      if (number === null) return null
-      const floats = Floats.of(number)
-      const overflows = typeof value === 'number' && Number.isFinite(value) && !Number.isFinite(floats[0])
-      return overflows ? null : Buffer.from(floats.buffer)
-    }
-    case 'array':
-      return Array.isArray(value) ? block(value.map((item, i) => encode(type.items, item, inside(place, i)))) : null
-    case 'map': {
-      const entry = ([key, item]: [string, unknown]) =>
-        Buffer.concat([sized(Buffer.from(key)), encode(type.items, item, inside(place, key))])
-      return isObject(value) ? block(entriesOf(value).map(entry)) : null
-    }
-    case 'record':
-      return isObject(value) ? record(type, value, place) : null
-    case 'union':
-      return union(type.branches, value, place)
-    default:
-      if (isBytes(value)) return type.kind === 'bytes' || type.kind === 'fixed' ? binary(type, bufferOf(value)) : null
-      return typeof value !== 'string' ? null : place.isLoose ? NOTHING : textual(type, value)
+    if (type.kind === 'array') return arrayWriter(this.of(type.items))
+    if (type.kind === 'map') return mapWriter(this.of(type.items))
+    return 'name' in type ? this.#named.of(type) : this.#scalar(type)
   }
-}
 
-function floatOf(value: unknown): number | null {
-  if (typeof value === 'number') return value
-  if (typeof value === 'bigint') return digitsOf(Number(value)) === `${value}` ? Number(value) : null
-  const digits = digitsOf(value) ?? ['NaN', 'Infinity', '-Infinity'].find((each) => each === value)
-  return digits === undefined ? null : Number(digits)
-}
-
-function integer(digits: string, bits: number): Buffer | null {
-  return /^-?\d{1,19}$/.test(digits) && BigInt.asIntN(bits, BigInt(digits)) === BigInt(digits)
-    ? varint(BigInt(digits))
-    : null
-}
-
-function textual(type: Type, text: string): Buffer | null {
-  if (type.kind === 'string') return sized(Buffer.from(text))
-  if (type.kind === 'enum') {
-    step(type.symbols.length >> 6)
-    return type.symbols.includes(text) ? varint(type.symbols.indexOf(text)) : null
+  #record({ name, fields }: RecordType): Write {
+    const written = fields.map((field) => ({
+      name: field.name,
+      write: this.of(field.type),
+      writeAbsent: this.#defaultWriter(field),
+    }))
+    return objectWriter(name, written, this.#purpose === 'value' ? keysChecker(fields) : () => undefined)
   }
-  const bytes = Buffer.from(text, 'latin1')
-  return bytes.toString('latin1') === text ? binary(type, bytes) : null
-}
 
-function binary(type: Type, bytes: Buffer): Buffer | null {
-  return type.kind !== 'fixed' ? sized(bytes) : bytes.length === type.size ? bytes : null
-}
-
-function record({ fields }: RecordType, value: JsonObject, place: Place): Buffer {
-  step(fields.length)
-  const names = new Set(fields.map(({ name }) => name))
-  const [unknown] = entriesOf(value).find(([key]) => !names.has(key)) ?? []
-  if (unknown !== undefined && !place.isLoose) {
-    step(FAILURE_STEPS)
-    invalid(`${place.path} has no field ${excerpt(unknown)}`)
-  }
-  const encoded = fields.map(({ name, type, default: fallback }) =>
-    Object.hasOwn(value, name)
-      ? encode(type, value[name], inside(place, name))
-      : encode(type, fallback, { ...inside(place, name), isDefault: true }),
-  )
-  return Buffer.concat(encoded)
-}
-
-function union(branches: readonly Type[], value: unknown, place: Place): Buffer | null {
-  step(branches.length >> 2)
-  const attempts = branches.map((_, index) => ({ index, value }))
-  // A text stays a text if the union has a branch for that, although it may look like a time.
-  const isTime = ({ index }: { index: number }) => Number(logicalNumberOf(branches[index]!) !== undefined)
-  if (typeof value === 'string') attempts.sort((a, b) => isTime(a) - isTime(b))
-  // A number is rounded to a float only if no other branch takes it.
-  const isRounding = ({ index }: { index: number }) => Number(branches[index]!.kind === 'float')
-  const number = floatOf(value)
-  if (typeof value !== 'string' && number !== null && Math.fround(number) !== number) {
-    attempts.sort((a, b) => isRounding(a) - isRounding(b))
-  }
-  const entries = isObject(value) && !place.isLoose ? entriesOf(value) : []
-  const named = entries.length === 1 ? branches.findIndex((branch) => nameOf(branch) === entries[0]![0]) : -1
-  if (named >= 0) attempts.unshift({ index: named, value: entries[0]![1] })
-  let failure: SchemaError | undefined
-  for (const attempt of attempts) {
-    try {
-      const bytes = bytesOf(branches[attempt.index]!, attempt.value, place)
-      if (bytes !== null) return Buffer.concat([varint(attempt.index), bytes])
-    } catch (error) {
-      if (!(error instanceof SchemaError)) throw error
-      failure ??= error
+  #defaultWriter({ type, default: value }: Field): (output: Output) => Mismatch | undefined {
+    if (value === undefined) return missing
+    let write: Write | undefined
+    return (output) => {
+      const { length } = output
+      write ??= unstrained(this.#ofDefaults.of(type))
+      const mismatch = write(value, output)
+      step((output.length - length) >> 4)
+      return mismatch
     }
   }
-  if (failure !== undefined) throw failure
-  return null
+
+  #scalar(type: Type): Write {
+    const hasLogical = this.#purpose === 'value'
+    const isTextual = ['string', 'bytes', 'fixed', 'enum'].includes(type.kind)
+    if (this.#purpose === 'check' && isTextual)
+      return (value) => (typeof value === 'string' ? undefined : mustBe(() => wantedBy(type, false), value))
+    const wanted = () => wantedBy(type, hasLogical)
+    switch (type.kind) {
+      case 'null':
+        return (value) => (value === null ? undefined : mustBe(wanted, value))
+      case 'boolean':
+        return (value, output) => (typeof value === 'boolean' ? void output.byte(+value) : mustBe(wanted, value))
+      case 'int':
+      case 'long':
+        return integerWriter(type, hasLogical, wanted)
+      case 'float':
+      case 'double':
+        return floatWriter(type.kind === 'float', wanted)
+      case 'enum': {
+        const indexes = new Map<unknown, number>(type.symbols.map((symbol, i) => [symbol, i]))
+        return (value, output) => {
+          const index = indexes.get(value)
+          return index === undefined ? mustBe(wanted, value) : void output.zigzag(index)
+        }
+      }
+      case 'string': {
+        const logical = hasLogical ? logicalBytesOf(type) : undefined
+        return (value, output) =>
+          typeof value !== 'string' || logical?.read(value) === null ? mustBe(wanted, value) : writeText(value, output)
+      }
+      default:
+        return bytesWriter(type, hasLogical, wanted)
+    }
+  }
 }
 
-function entriesOf(value: JsonObject): [string, unknown][] {
-  const entries = Object.entries(value)
-  step(entries.length)
-  return entries
+/** The checker throws a `SchemaError` if a field's default does not fit its type. */
+export function defaultChecker(): (field: Field) => void {
+  const writers = new AvroWriters('check')
+  return (field) => void bytesOf((output) => writers.of(field.type)(field.default, output)?.refuse(field.name))
 }
 
-function inside(place: Place, key: string | number): Place {
-  return { ...place, path: `${place.path}.${key}`, depth: place.depth + 1 }
+/** A default is what its schema says, so a union's goes to the first branch that takes it. */
+function unstrained(write: Write): Write {
+  return (value, output) => {
+    const { strain } = output
+    const mismatch = write(value, output)
+    output.strain = strain
+    return mismatch
+  }
 }
 
-function sized(bytes: Buffer): Buffer {
-  return Buffer.concat([varint(bytes.length), bytes])
+function writeText(text: string, output: Output): Mismatch | undefined {
+  const start = output.openSized()
+  if (!output.utf8(text)) return mustBe(WELL_FORMED, text)
+  output.closeSized(start, 2)
+  return undefined
 }
 
-function block(items: readonly Buffer[]): Buffer {
-  return items.length === 0 ? varint(0) : Buffer.concat([varint(items.length), ...items, varint(0)])
+function integerWriter(type: Type, hasLogical: boolean, wanted: () => string): Write {
+  const limit = type.kind === 'int' ? 2 ** 31 : 2 ** 63
+  const logical = hasLogical ? logicalNumberOf(type) : undefined
+  return (value, output) => {
+    const integer = exactInteger(value) ?? logical?.read(value) ?? null
+    if (integer === null || integer >= limit || integer < -limit) return mustBe(wanted, value)
+    if (typeof value === 'string') output.strain += Strain.TextAsTime
+    else if (integer === 0 && Object.is(value, -0)) output.strain += Strain.OtherKind
+    return void output.zigzag(integer)
+  }
+}
+
+function floatWriter(isSingle: boolean, wanted: () => string): Write {
+  return (value, output) => {
+    const number = doubleOf(value)
+    if (number === null || (isSingle && !isWithinFloat(number))) return mustBe(wanted, value)
+    if (typeof value !== 'number') output.strain += strainOfDouble(value, number)
+    if (!isSingle) return void output.double(number)
+    if (Math.fround(number) !== number && !Number.isNaN(number)) output.strain += Strain.Rounded
+    return void output.float(number)
+  }
+}
+
+/** An integer beyond 2^53 would come back as a number, and not as a bigint. */
+function strainOfDouble(value: unknown, number: number): number {
+  if (!(value instanceof Digits)) return Strain.OtherKind
+  if (!/[.e]/i.test(value.text)) return Number.isSafeInteger(number) ? 0 : Strain.OtherKind
+  return isPrintedAs(number, value.text) ? 0 : Strain.Rounded
+}
+
+function bytesWriter(type: Type, hasLogical: boolean, wanted: () => string): Write {
+  const size = type.kind === 'fixed' ? type.size : null
+  const logical = hasLogical ? logicalBytesOf(type) : undefined
+  return (value, output) => {
+    const bytes = logical?.read(value) ?? (logical?.isOnlyForm ? null : value)
+    const isText = typeof bytes === 'string' && !NOT_LATIN_1.test(bytes)
+    if (!(isText || isBytes(bytes)) || (size !== null && bytes.length !== size)) return mustBe(wanted, value)
+    if (typeof value !== 'object' || value instanceof Digits) output.strain += Strain.OtherKind
+    if (size === null) output.zigzag(bytes.length)
+    return typeof bytes === 'string' ? void output.encoded(bytes, 'latin1') : void output.bytes(bytes)
+  }
+}
+
+function arrayWriter(writeItem: Write): Write {
+  return (items, output) => {
+    if (!Array.isArray(items)) return mustBe('array', items)
+    const { length } = items
+    step(length)
+    output.enter()
+    if (length > 0) output.zigzag(length)
+    for (let i = 0; i < length; i++) {
+      const mismatch = writeItem(plainOf(items[i]) ?? null, output)
+      if (mismatch !== undefined) return mismatch.within(i)
+    }
+    output.depth--
+    return void output.byte(0)
+  }
+}
+
+function mapWriter(writeItem: Write): Write {
+  return (map, output) => {
+    if (!isObject(map)) return mustBe('map', map)
+    const keys: string[] = []
+    const items: unknown[] = []
+    for (const key of Object.keys(map)) {
+      const item = plainOf(map[key])
+      if (item === undefined) continue
+      keys.push(key)
+      items.push(item)
+    }
+    step(keys.length)
+    output.enter()
+    if (keys.length > 0) output.zigzag(keys.length)
+    for (let i = 0; i < keys.length; i++) {
+      const mismatch = writeText(keys[i]!, output) ?? writeItem(items[i], output)
+      if (mismatch !== undefined) return mismatch.within(keys[i]!)
+    }
+    output.depth--
+    return void output.byte(0)
+  }
+}
+
+/** Most values have their keys in the order of the fields, which spares the lookups. */
+function keysChecker(fields: readonly Field[]): (object: JsonObject) => Mismatch | undefined {
+  const names = fields.map(({ name }) => name)
+  const known = new Set(names)
+  return (object) => {
+    let i = 0
+    for (const key in object) {
+      if (i < names.length && key === names[i]) i++
+      else if (!known.has(key) && Object.hasOwn(object, key) && !isAbsent(object[key])) return hasNoField(key)
+    }
+    return undefined
+  }
 }

@@ -1,27 +1,32 @@
 // Converts Avro's logical types between the JSON that people read and write, and the underlying value. Nothing is
 // rounded. Pure.
 
-import { instantOf } from '../../../base/lib/instant.ts'
 import { guidText } from '../../../base/wire/schema-id.ts'
-import { digitsOf, isObject } from '../format/json.ts'
+import { integerOf } from '../codec/input.ts'
+import { exactInteger } from '../codec/numbers.ts'
+import { DAY_SECONDS, dayText, timeOf, timeText } from '../codec/times.ts'
+import { isObject } from '../format/json.ts'
+import { counted } from '../format/steps.ts'
 import { bigDecimal, decimal } from './decimal.ts'
-import type { Logical, Type } from './types.ts'
+import { type Logical, nameOf, type Type } from './types.ts'
 
-const DAY_SECONDS = 86_400n
+type LogicalNumber = Logical<number | bigint, string | null>
+
 const FRACTION_DIGITS: Readonly<Record<string, number>> = { millis: 3, micros: 6, nanos: 9 }
-/** `Temporal` would also take a leap second, as the second before it. */
-const MOMENT = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:[0-5]\d(?:\.\d{1,9})?)(Z|[+-]\d\d:\d\d)?$/
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 const DURATION_PARTS = ['months', 'days', 'milliseconds']
+const NO_BYTES = Buffer.alloc(0)
 
 /** Returns the logical type of an int or a long. Avro ignores one that is unknown, or is on the wrong type. */
-export function logicalNumberOf(type: Type): Logical<bigint> | undefined {
+export function logicalNumberOf(type: Type): LogicalNumber | undefined {
   const name = logicalNameOf(type)
   if (name === '' || type.kind !== (name === 'date' || name === 'time-millis' ? 'int' : 'long')) return undefined
   if (name === 'date') return DATE
   const [, kind, unit] = /^(time|timestamp|local-timestamp)-(millis|micros|nanos)$/.exec(name) ?? []
   if (unit === undefined) return undefined
-  return kind === 'time' ? time(FRACTION_DIGITS[unit]!) : moment(FRACTION_DIGITS[unit]!, kind === 'timestamp')
+  const digits = FRACTION_DIGITS[unit]!
+  const logical = kind === 'time' ? time(digits) : moment(digits, kind === 'timestamp')
+  return { ...logical, unit: `${unit} since ${kind === 'time' ? 'midnight' : '1970'}` }
 }
 
 /** Returns the logical type of bytes, a fixed or a string. */
@@ -34,31 +39,40 @@ export function logicalBytesOf(type: Type): Logical<Buffer> | undefined {
   return name === 'duration' && size === 12 ? DURATION : undefined
 }
 
+/** Says in words what a type takes. */
+export function wantedBy(type: Type, hasLogical: boolean): string {
+  if (type.kind === 'union') return `[${type.branches.map((branch) => wantedBy(branch, hasLogical)).join(', ')}]`
+  if (type.kind === 'enum') return counted(`one of ${type.symbols.join(', ')}`)
+  return (hasLogical && (logicalBytesOf(type) ?? logicalNumberOf(type))?.wanted) || nameOf(type)
+}
+
 function logicalNameOf(type: Type): string {
   return type.kind !== 'union' && typeof type.properties.logicalType === 'string' ? type.properties.logicalType : ''
 }
 
-function moment(digits: number, hasZone: boolean): Logical<bigint, string | null> {
-  const perSecond = 10n ** BigInt(digits)
-  const unitNanos = 10n ** BigInt(9 - digits)
+function moment(digits: number, hasZone: boolean): LogicalNumber {
+  const perSecond = 10 ** digits
+  const unitNanos = 10 ** (9 - digits)
   const zone = hasZone ? 'Z' : ''
   return {
     wanted: `a number, or a time that exists, like "2026-01-31T12:00:00.${'0'.repeat(digits)}${zone}"`,
     show(value) {
-      const fraction = ((value % perSecond) + perSecond) % perSecond
-      const text: string | null = new Date(Number((value - fraction) / perSecond) * 1000).toJSON()
-      return text?.length === 24 ? `${text.slice(0, 20)}${`${fraction}`.padStart(digits, '0')}${zone}` : null
+      const rest = typeof value === 'number' ? value % perSecond : Number(value % BigInt(perSecond))
+      const seconds = typeof value === 'number' ? (value - rest) / perSecond : Number(value / BigInt(perSecond))
+      const text = rest < 0 ? timeText(seconds - 1, rest + perSecond, digits) : timeText(seconds, rest, digits)
+      return text === null ? null : text + zone
     },
     read(json) {
-      const [, local, offset] = (typeof json === 'string' && MOMENT.exec(json)) || []
-      if (local === undefined || hasZone !== (offset !== undefined)) return null
-      const nanos = instantOf(local + (offset ?? 'Z'))?.epochNanoseconds
-      return nanos === undefined || nanos % unitNanos !== 0n ? null : nanos / unitNanos
+      const time = typeof json === 'string' ? timeOf(json, hasZone) : null
+      if (time === null || time.nanos % unitNanos !== 0) return null
+      const whole = time.seconds * perSecond
+      if (Math.abs(whole) < 2 ** 52) return whole + time.nanos / unitNanos
+      return integerOf(BigInt(time.seconds) * BigInt(perSecond) + BigInt(time.nanos / unitNanos))
     },
   }
 }
 
-function time(digits: number): Logical<bigint> {
+function time(digits: number): LogicalNumber {
   const { show, read } = moment(digits, false)
   const firstDay = '1970-01-01T'
   return {
@@ -68,25 +82,24 @@ function time(digits: number): Logical<bigint> {
   }
 }
 
-const SECONDS = moment(0, false)
-
-const DATE: Logical<bigint> = {
+const DATE: LogicalNumber = {
   wanted: 'a number, or a date that exists, like "2026-01-31"',
-  show: (days) => SECONDS.show(days * DAY_SECONDS)?.slice(0, 10) ?? null,
+  unit: 'days since 1970',
+  show: (days) => dayText(Number(days)),
   read(json) {
-    const seconds = typeof json === 'string' ? SECONDS.read(`${json}T00:00:00`) : null
-    return seconds === null ? null : seconds / DAY_SECONDS
+    const time = typeof json === 'string' ? timeOf(`${json}T00:00:00`, false) : null
+    return time === null ? null : time.seconds / DAY_SECONDS
   },
 }
 
+/** A string stays its own underlying value, so `read` only checks it. */
 function uuid(isBinary: boolean): Logical<Buffer> {
   return {
     wanted: 'a UUID',
-    isOnlyForm: !isBinary,
-    show: (bytes) => (isBinary ? guidText(bytes.toString('hex')) : bytes.toString()),
+    show: (bytes) => guidText(bytes.toString('hex')),
     read(json) {
       if (typeof json !== 'string' || !UUID.test(json)) return null
-      return isBinary ? Buffer.from(json.replaceAll('-', ''), 'hex') : Buffer.from(json)
+      return isBinary ? Buffer.from(json.replaceAll('-', ''), 'hex') : NO_BYTES
     },
   }
 }
@@ -96,7 +109,7 @@ const DURATION: Logical<Buffer> = {
   show: (bytes) => Object.fromEntries(DURATION_PARTS.map((part, i) => [part, bytes.readUInt32LE(4 * i)])),
   read(json) {
     if (!isObject(json) || Object.keys(json).length !== DURATION_PARTS.length) return null
-    const counts = DURATION_PARTS.map((part) => Number(digitsOf(json[part]) ?? -1))
+    const counts = DURATION_PARTS.map((part) => Number(exactInteger(json[part]) ?? -1))
     return counts.every((count) => count === count >>> 0) ? Buffer.from(Uint32Array.from(counts).buffer) : null
   },
 }

@@ -11,7 +11,7 @@ import {
 } from '../format/json.ts'
 import { invalid, orInvalid } from '../format/schema.ts'
 import { counted, step } from '../format/steps.ts'
-import { checkDefault } from './encode.ts'
+import { defaultChecker } from './encode.ts'
 import { type Field, type Named, nameOf, namespaceOf, PRIMITIVES, type RecordType, type Type } from './types.ts'
 
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u
@@ -45,6 +45,7 @@ export class Parser {
         invalid(`${type.name} is defined twice, and differently`)
     }
     // A default may be of a record that is complete only now.
+    const checkDefault = defaultChecker()
     for (const type of this.#isStrict ? this.defined.values() : []) {
       for (const field of type.kind === 'record' ? type.fields : [])
         if (field.default !== undefined) orInvalid(`a default of ${type.name} is invalid`, () => checkDefault(field))

@@ -1,7 +1,7 @@
 // Prints an Avro schema as Java's `Schema.toString` does, so that both give a schema the same identity. Pure.
 import { type JsonObject, printJson, withJavaDoubles, withSortedKeys } from '../format/json.ts'
 import { orError } from '../format/schema.ts'
-import { checkDefault } from './encode.ts'
+import { defaultChecker } from './encode.ts'
 import { type Field, type Named, namespaceOf, shortName, type Type } from './types.ts'
 
 /**
@@ -9,6 +9,7 @@ import { type Field, type Named, namespaceOf, shortName, type Type } from './typ
  * what Confluent's registry loses when it normalizes: empty docs, invalid defaults, and that a record is an error.
  */
 export function printAvro(root: Type, known: Iterable<string>, isSorted: boolean, isTrimmed = false): string {
+  const checkDefault = defaultChecker()
   const printed = new Set(known)
   const ordered = (properties: JsonObject) => (isSorted ? withSortedKeys(properties) : properties)
   const listed = (names: readonly string[]) => (names.length === 0 ? undefined : isSorted ? names.toSorted() : names)

@@ -34,16 +34,28 @@ export type Type =
   | Named
   | (Annotated & { readonly kind: (typeof PRIMITIVES)[number] })
   | (Annotated & { readonly kind: 'array' | 'map'; readonly items: Type })
-  | { readonly kind: 'union'; readonly branches: readonly Type[] }
+  | Union
+
+export interface Union {
+  readonly kind: 'union'
+  readonly branches: readonly Type[]
+}
 
 /** A logical type. Both conversions return null for a value that the other side does not have. */
 export interface Logical<Underlying, Shown = unknown> {
   /** It says in words what `read` takes. */
   readonly wanted: string
+  /** It says in words what the underlying value counts. A reader with another unit would get other values. */
+  readonly unit?: string
   /** The JSON of the underlying value could be mistaken for this one's, so it is neither read nor shown. */
   readonly isOnlyForm?: boolean
   show(value: Underlying): Shown
   read(json: unknown): Underlying | null
+}
+
+/** An optional value is plain. Among several types, a value is wrapped in the name of its own. */
+export function hasPlainValues({ branches }: Union): boolean {
+  return branches.filter(({ kind }) => kind !== 'null').length <= 1
 }
 
 export function shortName(fullName: string): string {

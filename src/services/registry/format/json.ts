@@ -1,6 +1,5 @@
 // Reads and writes JSON whose numbers keep their digits. Pure.
 import { isDeeperThan } from '../../../base/model/json-depth.ts'
-import { losslessJson } from './libraries.ts'
 import { DEPTH_MAX, invalid, orInvalid } from './schema.ts'
 import { step } from './steps.ts'
 
@@ -9,6 +8,26 @@ export type JsonObject = Readonly<Record<string, unknown>>
 /** A string that is not closed reaches to the end, so that no part of a text is searched twice. */
 const STRING = /"[^"\\]*(?:\\[\s\S][^"\\]*)*"?/
 const NUMBER = /-?\d[\d.eE+-]*/
+const EXCERPT_LENGTH = 80
+
+/** Any number that a double may not hold has 16 digits or an exponent. Digits within a string may match too. */
+const LONG_NUMBER = /(?:^|[:,[])\s*(-?(?:[\d.]{16}|[\d.]{1,15}[eE])[\d.eE+-]*)/g
+/** A blank outside a string is beside one of these characters, or at an end of the text. */
+const BLANK = /\s[,:\]}]|[,:[{]\s|^\s|\s$/
+const STRING_OR_BLANKS = new RegExp(`(${STRING.source})|\\s+`, 'g')
+
+/** A number of JSON as it was written. */
+export class Digits {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+
+  toJSON(): unknown {
+    return JSON.rawJSON(this.text)
+  }
+}
 
 /** Replaces the matches of a pattern that lie outside the strings of a JSON text. */
 export function replaceOutsideStrings(text: string, pattern: RegExp, replace: (match: string) => string): string {
@@ -17,19 +36,42 @@ export function replaceOutsideStrings(text: string, pattern: RegExp, replace: (m
   )
 }
 
+/** Each number becomes `Digits`. */
 export function parseJson(text: string): unknown {
   if (isDeeperThan(text, DEPTH_MAX)) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
-  const options = { onDuplicateKey: ({ newValue }: { newValue: unknown }) => newValue }
-  return orInvalid('it is not JSON', () => losslessJson().parse(text, null, options))
+  return parsedBy(text, (_, value, context) => (typeof value === 'number' ? new Digits(context!.source!) : value))
+}
+
+/** Works like `parseJson` if a number needs it. Otherwise numbers stay numbers, which is several times quicker. */
+export function parseValue(text: string): unknown {
+  LONG_NUMBER.lastIndex = 0
+  for (let match = LONG_NUMBER.exec(text); match !== null; match = LONG_NUMBER.exec(text)) {
+    const number = Number(match[1])
+    if (`${number}` !== match[1] || Math.abs(number) > Number.MAX_SAFE_INTEGER) return parseJson(text)
+  }
+  return parsedBy(text)
+}
+
+export function parsedBy(
+  text: string,
+  reviver?: (key: string, value: unknown, context?: { readonly source?: string }) => unknown,
+): unknown {
+  return orInvalid('it is not JSON', () => JSON.parse(text, reviver))
 }
 
 export function printJson(value: unknown): string {
-  return losslessJson().stringify(value) ?? 'nothing'
+  return JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? JSON.rawJSON(`${each}`) : each)) ?? 'nothing'
 }
 
 /** The text is valid JSON. Unlike an object, it keeps the order of keys that look like numbers. */
 export function withoutBlanks(text: string): string {
-  return replaceOutsideStrings(text, /\s+/, () => '')
+  return BLANK.test(text) ? text.replace(STRING_OR_BLANKS, '$1') : text
+}
+
+/** The text is valid JSON. Its strings get only the escapes that they need. */
+export function withoutEscapes(text: string): string {
+  if (!text.includes('\\u') && !text.includes('\\/')) return text
+  return text.replace(new RegExp(STRING, 'g'), (string) => JSON.stringify(JSON.parse(string)))
 }
 
 /** Spells each number with a fraction or an exponent as Java prints a double. */
@@ -51,17 +93,17 @@ export function withExactNumbers(text: string): string {
   })
 }
 
-/** Returns null unless the value is a number of `parseJson`, a bigint, or a finite number. */
+/** Returns null unless the value is `Digits`, a bigint, or a finite number. */
 export function digitsOf(value: unknown): string | null {
   if (typeof value === 'bigint') return `${value}`
   if (typeof value === 'number')
     return Number.isInteger(value) ? `${BigInt(value)}` : Number.isFinite(value) ? `${value}` : null
-  return losslessJson().isLosslessNumber(value) ? value.value : null
+  return value instanceof Digits ? value.text : null
 }
 
 export function isObject(value: unknown): value is JsonObject {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
-  return !ArrayBuffer.isView(value) && digitsOf(value) === null
+  return !ArrayBuffer.isView(value) && !(value instanceof Digits)
 }
 
 export function withSortedKeys<Value>(value: Value): Value {
@@ -71,9 +113,22 @@ export function withSortedKeys<Value>(value: Value): Value {
   return Object.fromEntries(keys.map((key) => [key, withSortedKeys(value[key])])) as Value
 }
 
-/** Quotes a value for a message. */
+/** Quotes a value for a message. It may be a program's, with circles and of any size. */
 export function excerpt(value: unknown): string {
-  const text = typeof value === 'number' ? `${value}` : ArrayBuffer.isView(value) ? 'bytes' : printJson(value)
-  step(text.length >> 1)
-  return text.length > 80 ? `${text.slice(0, 80)}…` : text
+  if (typeof value === 'symbol') return value.description ?? 'a symbol'
+  if (typeof value === 'number' || ArrayBuffer.isView(value)) return typeof value === 'number' ? `${value}` : 'bytes'
+  const text = printJson(beginningOf(value, { left: EXCERPT_LENGTH }))
+  return text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}…` : text
+}
+
+/** Returns a copy that lacks the members which an excerpt would not reach. */
+function beginningOf(value: unknown, members: { left: number }): unknown {
+  if (typeof value === 'string') return value.slice(0, EXCERPT_LENGTH)
+  if (!Array.isArray(value) && !isObject(value)) return ArrayBuffer.isView(value) ? 'bytes' : value
+  const keys = Object.keys(value)
+  step(keys.length)
+  const reached = keys.slice(0, EXCERPT_LENGTH).flatMap((key) => {
+    return members.left-- > 0 ? [[key, beginningOf((value as JsonObject)[key], members)] as const] : []
+  })
+  return Array.isArray(value) ? reached.map(([, item]) => item) : Object.fromEntries(reached)
 }

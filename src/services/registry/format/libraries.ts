@@ -10,7 +10,6 @@ function library<Module>(name: string): () => Module {
   return once(() => requireLibrary<Module>(name))
 }
 
-export const losslessJson = library<typeof import('lossless-json')>('lossless-json')
 export const protobuf = library<typeof import('@bufbuild/protobuf')>('@bufbuild/protobuf')
 export const wellKnown = library<typeof import('@bufbuild/protobuf/wkt')>('@bufbuild/protobuf/wkt')
 export const textFormat = library<typeof import('@bufbuild/protobuf/txtpb')>('@bufbuild/protobuf/txtpb')

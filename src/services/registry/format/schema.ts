@@ -7,7 +7,6 @@ export const SCHEMA_BYTES_MAX = 1 << 20
 /** It bounds the nesting of a schema, of a record, and of references. */
 export const DEPTH_MAX = 200
 export const PROBLEMS_MAX = 20
-export const DECODED_CHARACTERS_MAX = 8 << 20
 
 export interface Reference {
   /** The schema knows the other one by this name: an Avro type, the path of an import, or the URI of a `$ref`. */
@@ -53,14 +52,6 @@ export interface Schema {
   serialized?(): string
   /** The writer has the same format. */
   problemsReading(writer: this, isLenient: boolean): Problem[]
-  /** Returns the JSON of a record's bytes behind its schema id. Unless `showsLogical`, Avro's times are numbers. */
-  decode(payload: Buffer, showsLogical?: boolean): string
-  /** `message` chooses among the messages of a Protobuf file. */
-  encode(json: string, message?: string): Uint8Array
-  /** Works like `decode`, and returns a program's value. */
-  decodeValue(payload: Buffer): unknown
-  /** Works like `encode`, and takes a result of `treeOf`. */
-  encodeValue(tree: unknown, message?: string): Uint8Array
 }
 
 /** A schema is invalid, or a record does not match its schema. */

@@ -12,6 +12,7 @@ import {
   appliesTo,
   HAS_DEFAULT,
   keyOf,
+  limitOf,
   limitText,
   type Members,
   NOTHING,
@@ -20,7 +21,7 @@ import {
 } from './rules.ts'
 import { Sameness } from './sameness.ts'
 import { evaluatesAllOf } from './unevaluated.ts'
-import { accepts, rulesOfMember } from './validate.ts'
+import { accepts, Validator } from './validate.ts'
 import { Written } from './written.ts'
 
 const OR_LENIENT = 'or set compatibilityPolicy to LENIENT'
@@ -87,7 +88,7 @@ export class JsonCheck {
     const values = writer.values()
     const branches = values === null ? writer.branches() : null
     if (values !== null) {
-      const lost = values.filter((value) => !this.#takes(reader, value))
+      const lost = values.filter((value) => !this.#takes(reader.opaque ? whole : reader, value))
       const cause = `the writer allows ${excerpt(lost)}, and the reader does not`
       if (lost.length > 0) yield { path, rule: 'VALUES_NARROWED', cause, remedy: 'let the reader allow them too' }
     } else if (branches !== null) for (const branch of branches) yield* this.#compare(reader, branch, path)
@@ -110,7 +111,10 @@ export class JsonCheck {
     return this.#same.holds(read.dependsOn, written.dependsOn) && evaluatesAllOf(read.beside, written.beside)
   }
 
-  #takes({ allOf = [], anyOf, oneOf, ...own }: Rules, value: unknown): boolean {
+  #takes(whole: Rules, value: unknown): boolean {
+    // What is evaluated depends on all parts together.
+    if (whole.opaque) return accepts(whole, value)
+    const { allOf = [], anyOf, oneOf, ...own } = whole
     const takes = (rules: Rules) => this.#takes(rules, value)
     return (
       accepts(own, value) &&
@@ -134,7 +138,7 @@ export class JsonCheck {
     if (contains && !writer.all.some(isWidened)) yield narrowed(path, 'contains')
     if (items === undefined) return
     const count = Math.max(items.first.length, ...writer.all.map((each) => each.items?.first.length ?? 0))
-    for (let i = 0; i <= count && !writer.staysWithin({ name: 'maxItems', value: i, isExclusive: false }); i++)
+    for (let i = 0; i <= count && !writer.staysWithin(limitOf('maxItems', i, false)); i++)
       yield* this.#nested(items.first[i] ?? items.others, writer.item(i), `${path}[${i < count ? i : ''}]`)
   }
 
@@ -168,7 +172,7 @@ export class JsonCheck {
     const declared = new Set(writer.all.flatMap((each) => [...(each.members?.named.keys() ?? [])]))
     step(declared.size + members.named.size)
     for (const name of new Set([...members.named.keys(), ...declared])) {
-      const read = rulesOfMember(members, name).filter((rules) => rules !== ANYTHING)
+      const read = new Validator().rulesOfMember(members, name).filter((rules) => rules !== ANYTHING)
       if (read.length === 0) continue
       const path = `${outer}.${name}`
       const written = writer.member(name)

@@ -3,11 +3,24 @@
 import { isObject, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { counted, step } from '../format/steps.ts'
-import { checkKeywords, isSchema } from './keywords.ts'
-import { ANYTHING, HAS_DEFAULT, KINDS, keyOf, LIMITS, type Limit, NOTHING, type Rules, Values } from './rules.ts'
+import { checkKeywords, isNumber, isSchema } from './keywords.ts'
+import {
+  ANYTHING,
+  HAS_DEFAULT,
+  KINDS,
+  keyOf,
+  LIMITS,
+  type Limit,
+  limitOf,
+  NOTHING,
+  type Rules,
+  UNEVALUATED,
+  Values,
+} from './rules.ts'
 
 /** It is the base URI of a document without `$id`. */
 const NO_BASE = 'schema:///'
+const META_SCHEMA = /^https?:\/\/json-schema\.org\//
 const REFS = ['$ref', '$dynamicRef', '$recursiveRef']
 /** Beside one of these, `unevaluatedProperties` and `unevaluatedItems` depend on other schemas. */
 const IN_PLACE = [...REFS, 'allOf', 'anyOf', 'oneOf', 'if', 'dependentSchemas', 'dependencies', 'contains']
@@ -69,7 +82,12 @@ export class Document {
   #follow(ref: string, from: JsonObject, home: Document): Rules {
     const [target, document] = home.#find(ref, home.#bases.get(from) ?? NO_BASE)
     if (target !== undefined) return this.#compile(target, document)
-    if (this.#isStrict && !/^https?:\/\/json-schema\.org\//.test(ref))
+    // Other validators have the meta-schemas built in. We check only that a value for one is an object or a boolean.
+    if (META_SCHEMA.test(ref)) {
+      const opaque = { keyword: '$ref to a meta-schema', dependsOn: ref }
+      return /#./.test(ref) ? { opaque } : { opaque, kinds: ['boolean', 'object'] }
+    }
+    if (this.#isStrict)
       invalid(`the $ref ${ref} leads nowhere. Nothing is fetched: register that schema, and name it in "references"`)
     return { opaque: { keyword: '$ref', dependsOn: ref } }
   }
@@ -111,8 +129,8 @@ function scalarRules(json: JsonObject): Rules {
     const value = json[name]
     const exclusive = json[name.replace('m', 'exclusiveM')]
     return [
-      ...(typeof value === 'number' ? [{ name, value, isExclusive: exclusive === true }] : []),
-      ...(typeof exclusive === 'number' ? [{ name, value: exclusive, isExclusive: true }] : []),
+      ...(isNumber(value) ? [limitOf(name, value, exclusive === true)] : []),
+      ...(isNumber(exclusive) ? [limitOf(name, exclusive, true)] : []),
     ]
   })
   const listed = Array.isArray(json.enum) ? new Values(json.enum) : undefined
@@ -122,7 +140,7 @@ function scalarRules(json: JsonObject): Rules {
     ...(json.type !== undefined && { kinds: KINDS.filter((kind) => types.includes(kind)) }),
     ...(values !== undefined && { values }),
     ...(limits.length > 0 && { limits }),
-    ...(typeof json.multipleOf === 'number' && { multipleOf: json.multipleOf }),
+    ...(isNumber(json.multipleOf) && { multipleOf: json.multipleOf }),
     ...(typeof json.pattern === 'string' && { pattern: json.pattern }),
     ...(json.uniqueItems === true && { uniqueItems: true }),
     ...(Array.isArray(json.required) && { required: json.required }),
@@ -158,6 +176,10 @@ function nestedRules(json: JsonObject, sub: (json: unknown) => Rules, whole: Rul
   for (const key of ['anyOf', 'oneOf'] as const) if (has(key)) rules[key] = listOf(json[key]).map(sub)
   for (const key of ['not', 'propertyNames'] as const) if (has(key)) rules[key] = sub(json[key])
   if (has('if')) rules.condition = { test: sub(json.if), met: sub(json.then), unmet: sub(json.else) }
+  if (has('unevaluatedProperties', 'unevaluatedItems') && has(...IN_PLACE)) {
+    const subIfAny = (key: string) => (has(key) ? sub(json[key]) : undefined)
+    rules[UNEVALUATED] = { properties: subIfAny('unevaluatedProperties'), items: subIfAny('unevaluatedItems') }
+  }
   const keyword = ['unevaluatedProperties', 'unevaluatedItems'].find((key) => has(key) && json[key] !== true)
   if (keyword !== undefined && has(...IN_PLACE))
     rules.opaque = { keyword, beside: whole, dependsOn: [sub(json.unevaluatedProperties), sub(json.unevaluatedItems)] }

@@ -4,6 +4,7 @@
 // definitions are not read.
 import { excerpt, isObject, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
+import { parsePattern } from './pattern-syntax.ts'
 import { LIMITS } from './rules.ts'
 
 type Test = (value: unknown) => boolean
@@ -12,13 +13,14 @@ const TYPES: readonly unknown[] = ['array', 'boolean', 'integer', 'null', 'numbe
 
 export const isSchema: Test = (value) => typeof value === 'boolean' || isObject(value)
 const isText: Test = (value) => typeof value === 'string'
+export const isNumber = (value: unknown) => typeof value === 'number' || typeof value === 'bigint'
 const isListOf = (test: Test) => (value: unknown) => Array.isArray(value) && value.every(test)
 
 const KINDS: readonly (readonly [keywords: readonly string[], wanted: string, test: Test])[] = [
   [['type'], `one or several of ${TYPES.join(', ')}`, (value) => [value].flat().every((each) => TYPES.includes(each))],
   [['$ref', 'title', 'description', 'pattern', 'format'], 'a string', isText],
-  [[...Object.keys(LIMITS), 'multipleOf'], 'a number', (value) => typeof value === 'number'],
-  [['exclusiveMinimum', 'exclusiveMaximum'], 'a number', (value) => ['number', 'boolean'].includes(typeof value)],
+  [[...Object.keys(LIMITS), 'multipleOf'], 'a number', isNumber],
+  [['exclusiveMinimum', 'exclusiveMaximum'], 'a number', (value) => isNumber(value) || typeof value === 'boolean'],
   [['uniqueItems'], 'true or false', (value) => typeof value === 'boolean'],
   [['enum'], 'a list', Array.isArray],
   [['required'], 'a list of names', isListOf(isText)],
@@ -35,6 +37,8 @@ const KINDS: readonly (readonly [keywords: readonly string[], wanted: string, te
 export function checkKeywords(json: JsonObject, root: JsonObject): void {
   const fail = (keyword: string, wanted: string) =>
     invalid(`#${pointerTo(json, root)}/${keyword} must be ${wanted}, and is ${excerpt(json[keyword])}`)
+  for (const pattern of [json.pattern, ...Object.keys(isObject(json.patternProperties) ? json.patternProperties : {})])
+    if (typeof pattern === 'string') parsePattern(pattern)
   // Up to draft 7, what stands beside a `$ref` is not read.
   if (isText(json.$ref)) return
   for (const [keywords, wanted, test] of KINDS)

@@ -2,93 +2,140 @@
 // match.
 import { excerpt } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
+import { step } from '../format/steps.ts'
 
-export interface Lookaround {
-  readonly kind: 'lookaround'
+/** It holds at a position, or does not. */
+export type Condition =
+  | { readonly kind: 'start' | 'end' }
+  | { readonly kind: 'lookaround'; readonly body: Term; readonly isAhead: boolean; readonly isNegated: boolean }
+
+export interface Repeat {
+  readonly kind: 'repeat'
   readonly body: Term
-  readonly isAhead: boolean
-  readonly isNegated: boolean
+  readonly min: number
+  readonly max: number
+  readonly isLazy: boolean
+  /** The numbers of the groups inside it, which each round begins without. The second is behind the last. */
+  readonly groups: readonly [number, number]
 }
-
-type IsBetween = (before: string | undefined, after: string | undefined) => boolean
 
 export type Term =
-  | Lookaround
+  | Condition
+  | Repeat
   | { readonly kind: 'character'; readonly set: RegExp }
   | { readonly kind: 'choice'; readonly branches: readonly (readonly Term[])[] }
-  | { readonly kind: 'repeat'; readonly body: Term; readonly min: number; readonly max: number }
-  | { readonly kind: 'edge'; readonly isBetween: IsBetween }
+  | { readonly kind: 'group'; readonly body: Term; readonly number: number }
+  | { readonly kind: 'backreference'; readonly numbers: readonly number[]; readonly ignoresCase: boolean }
 
-const KEPT_CHARACTERS_MAX = 1 << 18
+export interface Pattern {
+  readonly source: string
+  readonly term: Term
+  readonly hasBackreference: boolean
+}
+
+const UNICODE_CLASS_STEPS = 100
 const ESCAPE =
-  /\\(?:[pPu]\{[\w=]+\}|u[dD][89abAB]\w\w\\u[dD]\w{3}|u[\da-fA-F]{4}|x[\da-fA-F]{2}|c[a-zA-Z]|0[0-7]{0,2}|k<|.)/
-const COUNT = /(?:([*+?])|\{(\d+)(,(\d*))?\})\??/
-const TOKEN = new RegExp(
-  String.raw`${ESCAPE.source}|${COUNT.source}|\[(?:[^\]\\]|\\.)*\]|\((?:\?(?:<?[=!]|:|<[^>]+>)?)?|.`,
-  'gsu',
-)
+  /\\(?:[pPu]\{[\w=]+\}|u[dD][89abAB]\w\w\\u[dD]\w{3}|u[\da-fA-F]{4}|x[\da-fA-F]{2}|c[a-zA-Z]|0[0-7]{0,2}|[1-9]\d*|k<[^<>]+>|.)/
+const COUNT = /(?:([*+?])|\{(\d+)(,(\d*))?\})(\?)?/
+const OPENING = /\((?:\?(?:<?[=!]|[ims]*-?[ims]*:|<[^>]+>))?/
+const TOKEN = new RegExp(String.raw`${ESCAPE.source}|${COUNT.source}|\[(?:[^\]\\]|\\.)*\]|${OPENING.source}|.`, 'gsu')
+/** JavaScript lacks this way to set flags, which the schemas of Java and Python often begin with. */
+const LEADING_FLAGS = /^\(\?([ims]+)\)/
 
-const isBoundary: IsBetween = (before = '', after = '') => /\w/.test(before) !== /\w/.test(after)
-const EDGES: Readonly<Record<string, IsBetween>> = {
-  '^': (before) => before === undefined,
-  $: (_, after) => after === undefined,
-  '\\b': isBoundary,
-  '\\B': (before, after) => !isBoundary(before, after),
+const START: Term = { kind: 'start' }
+const END: Term = { kind: 'end' }
+const BOUNDARIES: Readonly<Record<string, string>> = {
+  '\\b': String.raw`(?<=\w)(?!\w)|(?<!\w)(?=\w)`,
+  '\\B': String.raw`(?<=\w)(?=\w)|(?<!\w)(?!\w)`,
 }
+const LINE_EDGES: Readonly<Record<string, string>> = { '^': '(?<!(?-s:.))', $: '(?!(?-s:.))' }
 
-const kept = new Map<string, Term>()
-let keptCharacters = 0
-
-export function parsePattern(pattern: string): Term {
-  if (kept.has(pattern)) return kept.get(pattern)!
-  if (keptCharacters > KEPT_CHARACTERS_MAX) {
-    kept.clear()
-    keptCharacters = 0
-  }
+export function parsePattern(source: string): Pattern {
+  step(source.length + UNICODE_CLASS_STEPS * (source.match(/\\p/gi)?.length ?? 0))
+  const [leading = '', flags = ''] = LEADING_FLAGS.exec(source) ?? []
+  const rest = source.slice(leading.length)
   try {
-    compiled(pattern)
-    kept.set(pattern, choiceOf(pattern.matchAll(TOKEN)))
+    compiled(rest, flags)
   } catch (error) {
-    invalid(`the pattern ${excerpt(pattern)} cannot be used: ${(error as Error).message.split(': ').at(-1)}`)
+    invalid(`the pattern ${excerpt(source)} cannot be used: ${(error as Error).message.split(': ').at(-1)}`)
   }
-  keptCharacters += pattern.length
-  return kept.get(pattern)!
+  const parser = new Parser(rest)
+  return { source, term: parser.choice(flags), hasBackreference: parser.hasBackreference }
 }
 
-/** Reads up to the end of the group. */
-function choiceOf(tokens: Iterator<RegExpMatchArray, undefined>): Term {
-  const branches: Term[][] = [[]]
-  for (let match = tokens.next().value; match !== undefined && match[0] !== ')'; match = tokens.next().value) {
-    const [token, sign, least, comma, most] = match
-    const terms = branches.at(-1)!
-    if (token === '|') branches.push([])
-    else if (sign === undefined && least === undefined) terms.push(termOf(token, tokens))
-    else {
-      const min = Number(least ?? sign === '+')
-      const max =
-        sign === '?' ? 1 : sign === undefined && comma === undefined ? min : Number(most || Number.POSITIVE_INFINITY)
-      terms.push({ kind: 'repeat', body: terms.pop()!, min, max })
+class Parser {
+  hasBackreference = false
+  readonly #tokens: Iterator<RegExpMatchArray, undefined>
+  /** The numbers of the groups with each name. A reference may come before its group, and shares the list. */
+  readonly #named = new Map<string, number[]>()
+  readonly #characters = new Map<string, Term>()
+  #nextGroup = 1
+
+  constructor(source: string) {
+    this.#tokens = source.matchAll(TOKEN)
+  }
+
+  /** Reads up to the end of the group. */
+  choice(flags: string): Term {
+    const branches: Term[][] = [[]]
+    let firstGroup = this.#nextGroup
+    for (let match = this.#next(); match !== undefined && match[0] !== ')'; match = this.#next()) {
+      const [token, sign, least, comma, most, lazy] = match
+      const terms = branches.at(-1)!
+      if (token === '|') branches.push([])
+      else if (sign === undefined && least === undefined) {
+        firstGroup = this.#nextGroup
+        terms.push(this.#term(token, flags))
+      } else {
+        const min = Number(least ?? sign === '+')
+        const isExact = sign === undefined && comma === undefined
+        const max = sign === '?' ? 1 : isExact ? min : Number(most || Number.POSITIVE_INFINITY)
+        const groups = [firstGroup, this.#nextGroup] as const
+        terms.push({ kind: 'repeat', body: terms.pop()!, min, max, isLazy: lazy !== undefined, groups })
+      }
     }
+    return { kind: 'choice', branches }
   }
-  return { kind: 'choice', branches }
+
+  #next(): RegExpMatchArray | undefined {
+    return this.#tokens.next().value
+  }
+
+  #term(token: string, flags: string): Term {
+    const spelledOut = BOUNDARIES[token] ?? (flags.includes('m') ? LINE_EDGES[token] : undefined)
+    if (spelledOut !== undefined) return new Parser(spelledOut).choice(flags)
+    if (token === '^' || token === '$') return token === '^' ? START : END
+    if (token.startsWith('(')) return this.#group(token, flags)
+    if (!/^\\([1-9]|k<)/.test(token))
+      return this.#characters.getOrInsertComputed(`${flags} ${token}`, () => ({
+        kind: 'character',
+        set: compiled(token, flags),
+      }))
+    this.hasBackreference = true
+    const numbers = token[1] === 'k' ? this.#named.getOrInsert(token.slice(3, -1), []) : [Number(token.slice(1))]
+    return { kind: 'backreference', numbers, ignoresCase: flags.includes('i') }
+  }
+
+  #group(opening: string, flags: string): Term {
+    if (/[=!]$/.test(opening)) {
+      const body = this.choice(flags)
+      return { kind: 'lookaround', body, isAhead: !opening.includes('<'), isNegated: opening.endsWith('!') }
+    }
+    if (opening.endsWith(':')) {
+      const [added = '', removed = ''] = opening.slice(2, -1).split('-')
+      return this.choice([...new Set(flags + added)].filter((flag) => !removed.includes(flag)).join(''))
+    }
+    const number = this.#nextGroup++
+    if (opening !== '(') this.#named.getOrInsert(opening.slice(3, -1), []).push(number)
+    return { kind: 'group', body: this.choice(flags), number }
+  }
 }
 
-function termOf(token: string, tokens: Iterator<RegExpMatchArray, undefined>): Term {
-  if (/^\\([1-9]|k<)/.test(token)) invalid('a backreference cannot be matched in linear time')
-  if (token === '(?') invalid('flags are not supported')
-  if (Object.hasOwn(EDGES, token)) return { kind: 'edge', isBetween: EDGES[token]! }
-  if (!token.startsWith('(')) return { kind: 'character', set: compiled(token) }
-  const body = choiceOf(tokens)
-  return /[=!]$/.test(token)
-    ? { kind: 'lookaround', body, isAhead: !token.includes('<'), isNegated: token.endsWith('!') }
-    : body
-}
-
-function compiled(source: string): RegExp {
+function compiled(source: string, flags: string): RegExp {
   try {
-    return new RegExp(source, 'u')
+    return new RegExp(source, `${flags}u`)
   } catch {
     // Many patterns have needless escapes, which only the older syntax allows.
-    return new RegExp(source)
+    return new RegExp(source, flags)
   }
 }

@@ -1,5 +1,5 @@
 // A JSON Schema of any draft as a graph of its assertions, without annotations. Pure.
-import { withSortedKeys } from '../format/json.ts'
+import { digitsOf, printJson, withSortedKeys } from '../format/json.ts'
 import { step } from '../format/steps.ts'
 
 /** The type `number` is `integer` or `fraction`. */
@@ -20,7 +20,11 @@ export const LIMITS = {
 
 export interface Limit {
   readonly name: keyof typeof LIMITS
+  /** Comparisons of schemas use this, since many tools round a long integer when they print a schema. */
   readonly value: number
+  /** Values are checked against this. */
+  readonly exact: number | bigint
+  readonly sign: number
   readonly isExclusive: boolean
 }
 
@@ -35,13 +39,20 @@ export interface Members {
  */
 export const HAS_DEFAULT = Symbol('default')
 
+/**
+ * It has the `unevaluatedProperties` and `unevaluatedItems` that stand beside other schemas. Comparisons see those as
+ * `opaque`.
+ */
+export const UNEVALUATED = Symbol('unevaluated')
+
 /** Invariant: each member asserts something by itself, so rules without some of their members allow more. */
 export interface Rules {
   [HAS_DEFAULT]?: true
+  [UNEVALUATED]?: { readonly properties: Rules | undefined; readonly items: Rules | undefined }
   kinds?: readonly Kind[]
   values?: Values
   limits?: readonly Limit[]
-  multipleOf?: number
+  multipleOf?: number | bigint
   pattern?: string
   items?: { readonly first: readonly Rules[]; readonly others: Rules }
   uniqueItems?: true
@@ -57,7 +68,7 @@ export interface Rules {
   not?: Rules
   condition?: { readonly test: Rules; readonly met: Rules; readonly unmet: Rules }
   /**
-   * An assertion that is not evaluated here. It is compatible only while what it depends on stays the same, and
+   * An assertion that comparisons do not evaluate. It is compatible only while what it depends on stays the same, and
    * `beside` declares no less.
    */
   opaque?: { readonly keyword: string; readonly dependsOn: unknown; readonly beside?: Rules }
@@ -68,6 +79,7 @@ export const NOTHING: Rules = { kinds: [] }
 
 export function kindOf(value: unknown): Kind {
   if (typeof value === 'number') return Number.isInteger(value) ? 'integer' : 'fraction'
+  if (typeof value === 'bigint') return 'integer'
   return value === null ? 'null' : Array.isArray(value) ? 'array' : (typeof value as Kind)
 }
 
@@ -76,26 +88,32 @@ export function typeText(kinds: readonly Kind[]): string {
   return named.join(' or ').replace('fraction', 'number') || 'nothing'
 }
 
+export function limitOf(name: Limit['name'], exact: number | bigint, isExclusive: boolean): Limit {
+  return { name, value: Number(exact), exact, sign: LIMITS[name].sign, isExclusive }
+}
+
 export function appliesTo({ name }: Limit, kind: Kind): boolean {
   return LIMITS[name].kinds.some((each) => each === kind)
 }
 
-export function isWithin({ name, value, isExclusive }: Limit, size: number): boolean {
-  return size === value ? !isExclusive : LIMITS[name].sign * (value - size) > 0
+export function isWithin({ exact, sign, isExclusive }: Limit, size: number | bigint): boolean {
+  return size < exact ? sign > 0 : size > exact ? sign < 0 : !isExclusive
 }
 
-export function limitText({ name, value, isExclusive }: Limit): string {
-  return `${isExclusive ? name.replace('m', 'exclusiveM') : name} ${value}`
+export function limitText({ name, exact, isExclusive }: Limit): string {
+  return `${isExclusive ? name.replace('m', 'exclusiveM') : name} ${exact}`
 }
 
 /** Decimal fractions are not exact in binary, so the quotient is rounded. */
-export function isMultiple(value: number, of: number): boolean {
-  return Number.isInteger(of) ? value % of === 0 : Number.isInteger(Number((value / of).toPrecision(15)))
+export function isMultiple(value: number | bigint, of: number | bigint): boolean {
+  if (kindOf(of) !== 'integer') return Number.isInteger(Number((Number(value) / Number(of)).toPrecision(15)))
+  if (typeof value === 'number' && typeof of === 'number') return value % of === 0
+  return kindOf(value) === 'integer' && BigInt(value) % BigInt(of) === 0n
 }
 
 /** Equal JSON values have the same key. */
 export function keyOf(value: unknown): string {
-  const key = typeof value === 'number' ? `${value}` : JSON.stringify(withSortedKeys(value))
+  const key = typeof value === 'object' ? printJson(withSortedKeys(value)) : (digitsOf(value) ?? JSON.stringify(value))
   step(typeof value === 'object' ? key.length : 1 + (key.length >> 4))
   return key
 }
@@ -103,10 +121,18 @@ export function keyOf(value: unknown): string {
 /** The values of an enum, by their keys. */
 export class Values extends Map<string, unknown> {
   readonly kinds: ReadonlySet<Kind>
+  readonly #strings: ReadonlySet<unknown>
 
   constructor(values: readonly unknown[]) {
     super(values.map((value) => [keyOf(value), value]))
     this.kinds = new Set(values.map(kindOf))
+    this.#strings = new Set(values.filter((value) => typeof value === 'string'))
+  }
+
+  includes(value: unknown): boolean {
+    return typeof value === 'string'
+      ? this.#strings.has(value)
+      : this.kinds.has(kindOf(value)) && this.has(keyOf(value))
   }
 
   /** Quotes the first of them for a message. */

@@ -1,7 +1,7 @@
 // The values that a writer may produce at one place: those that meet all of several rules. Pure.
 import { step } from '../format/steps.ts'
 import { ANYTHING, isMultiple, isWithin, KINDS, type Kind, type Limit, type Rules } from './rules.ts'
-import { accepts, rulesOfMember } from './validate.ts'
+import { accepts, Validator } from './validate.ts'
 
 export class Written {
   /** It includes the members of each `allOf`. */
@@ -60,7 +60,8 @@ export class Written {
 
   member(name: string): Written {
     step(this.all.length)
-    return new Written(this.all.flatMap(({ members }) => rulesOfMember(members, name)))
+    const validator = new Validator()
+    return new Written(this.all.flatMap(({ members }) => validator.rulesOfMember(members, name)))
   }
 
   item(index: number): Written {
@@ -71,11 +72,12 @@ export class Written {
   staysWithin(limit: Limit): boolean {
     if (/^min[A-Z]/.test(limit.name) && limit.value === 0) return true
     const implies = ({ name, value, isExclusive }: Limit) =>
-      name === limit.name && (isWithin(limit, value) || (isExclusive && value === limit.value))
+      name === limit.name &&
+      (isWithin({ ...limit, exact: limit.value }, value) || (isExclusive && value === limit.value))
     return this.all.some(({ limits }) => limits?.some(implies))
   }
 
-  isMultipleOf(factor: number): boolean {
+  isMultipleOf(factor: number | bigint): boolean {
     if (!this.kinds.includes('fraction') && (!this.kinds.includes('integer') || isMultiple(1, factor))) return true
     return this.all.some(({ multipleOf }) => multipleOf !== undefined && isMultiple(multipleOf, factor))
   }

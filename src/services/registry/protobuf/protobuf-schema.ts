@@ -1,9 +1,12 @@
 // A Protobuf schema, from a .proto file or from a FileDescriptorProto in base64. Pure.
 import type { Registry } from '@bufbuild/protobuf'
+import type { Codecs, Decoder, Encoder } from '../codec/codecs.ts'
+import type { Form } from '../codec/input.ts'
 import { once, protobuf, wellKnown } from '../format/libraries.ts'
 import { invalid, type Origin, orError, orInvalid, type Problem, type Schema, SchemaError } from '../format/schema.ts'
 import { withinSteps } from '../format/steps.ts'
 import { META_FILE } from './built-in.ts'
+import { ProtobufRecords } from './codec/records.ts'
 import { protobufProblems } from './compatibility.ts'
 import { type Element, type Message, messagesOf, type Option, packageScope } from './descriptors.ts'
 import { identityOf } from './identity.ts'
@@ -13,12 +16,11 @@ import { optionsOf, setOptions } from './options.ts'
 import { Parser } from './parse.ts'
 import { leadingEntries, shiftsOf, withLast } from './positions.ts'
 import { Printer } from './print.ts'
-import { ProtobufRecords } from './records.ts'
 
 /** A schema has no file name of its own, and clients expect this one. */
 const OWN_NAME = 'default'
 
-export class ProtobufSchema implements Schema {
+export class ProtobufSchema implements Schema, Codecs {
   readonly #text: () => string
   readonly #linked: LinkedFile
   readonly #isFromDescriptor: boolean
@@ -103,20 +105,12 @@ export class ProtobufSchema implements Schema {
     return [...protobufProblems(this.#linked, writer.#linked)]
   }
 
-  decode(payload: Buffer): string {
-    return this.#records().decode(payload)
+  decoder(form: Form): Decoder {
+    return this.#records().decoder(form)
   }
 
-  encode(json: string, message?: string): Uint8Array {
-    return this.#records().encode(json, message)
-  }
-
-  decodeValue(payload: Buffer): unknown {
-    return this.#records().decodeValue(payload)
-  }
-
-  encodeValue(tree: unknown, message?: string): Uint8Array {
-    return this.#records().encodeValue(tree, message)
+  encoder(message?: string): Encoder {
+    return this.#records().encoder(message)
   }
 
   /**

@@ -11,16 +11,16 @@ const MINUS = 0x2d
 /** One of these precedes a number, unless that is the whole text. The last ends a byte order mark. */
 const BEFORE_NUMBER = new Set([...Buffer.from(':,[ \t\r\n'), 0xbf])
 
-/** It may be true for digits within a string, and is never false for an unsafe integer. */
-export function mayHaveLongInteger(json: Uint8Array): boolean {
+/** The text begins at `from`. It may be true for digits within a string, and is never false for an unsafe integer. */
+export function mayHaveLongInteger(json: Uint8Array, from = 0): boolean {
   const last = json.length - 1
-  for (let at = LONG_DIGITS - 1; at < json.length; at += LONG_DIGITS) {
+  for (let at = from + LONG_DIGITS - 1; at < json.length; at += LONG_DIGITS) {
     // So long a run of digits also has the byte at half its length, on one side.
     if (!isDigit(json[at]!) || !(isDigit(json[at - HALF]!) || isDigit(json[Math.min(at + HALF, last)]!))) continue
     let start = at
-    while (start > 0 && isDigit(json[start - 1]!)) start--
-    const before = start > 0 && json[start - 1] === MINUS ? start - 2 : start - 1
-    if (before >= 0 && !BEFORE_NUMBER.has(json[before]!)) continue
+    while (start > from && isDigit(json[start - 1]!)) start--
+    const before = start > from && json[start - 1] === MINUS ? start - 2 : start - 1
+    if (before >= from && !BEFORE_NUMBER.has(json[before]!)) continue
     while (at < json.length && isDigit(json[at]!)) at++
     if (at - start >= LONG_DIGITS) return true
   }

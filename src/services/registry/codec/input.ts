@@ -1,0 +1,181 @@
+// Reads the numbers and texts of a record's binary, and bounds what may be built from it. Pure.
+//
+// Invariant: every read ends within the record, or throws. A varint is a number while that is exact.
+import { DEPTH_MAX, invalid } from '../format/schema.ts'
+
+/** `value` is what a program gets. The others are printed as JSON, and `logical` also has Avro's times as texts. */
+export type Form = 'value' | 'json' | 'logical'
+
+export type Read<Value = unknown> = (input: Input) => Value
+
+/**
+ * A few bytes can claim billions of items that take no room, and a schema can give each a thousand fields. So what a
+ * record decodes to is limited, in words of memory for a value and in characters for JSON.
+ */
+const WORDS_LEAST = 2 << 20
+const CHARACTERS_LEAST = 8 << 20
+const ROOM_PER_BYTE = 16
+const CHARACTERS_MAX = 32 << 20
+/** An object or an array takes this much room without its members. */
+export const CONTAINER_ROOM = 6
+/** A text of up to this many bytes is quicker to build here than by a call into Node. */
+const SHORT_TEXT_BYTES = 12
+
+const scratch = new DataView(new ArrayBuffer(8))
+const scratchBytes = new Uint8Array(scratch.buffer)
+
+/** Node documents only `toString`, which finds these by the encoding's name on each call. */
+interface Slices {
+  utf8Slice(start: number, end: number): string
+  latin1Slice(start: number, end: number): string
+  base64Slice(start: number, end: number): string
+}
+
+export class Input {
+  bytes: Buffer
+  at: number
+  end: number
+  /** The number of Protobuf fields that the schema lacks. */
+  skippedCount = 0
+  depth = 0
+  #room: number
+
+  constructor(bytes: Buffer, at = 0, form: Form = 'value') {
+    this.bytes = bytes
+    this.at = at
+    this.end = bytes.length
+    const earned = ROOM_PER_BYTE * bytes.length
+    this.#room =
+      form === 'value' ? WORDS_LEAST + earned : Math.min(CHARACTERS_LEAST + earned, CHARACTERS_MAX - 2 * bytes.length)
+  }
+
+  get left(): number {
+    return this.end - this.at
+  }
+
+  occupy(room: number): void {
+    this.#room -= room
+    if (this.#room < 0) invalid('what it decodes to is too long')
+  }
+
+  /** Begins an object or an array. The caller lowers `depth` at its end. */
+  enter(room: number): void {
+    if (++this.depth > DEPTH_MAX) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
+    this.occupy(room)
+  }
+
+  /** Moves past so many bytes, and returns where they begin. */
+  pass(count: number): number {
+    const { at } = this
+    if (!(count >= 0 && count <= this.end - at)) invalid('the record ends too early')
+    this.at = at + count
+    return at
+  }
+
+  take(count: number): Buffer {
+    return this.bytes.subarray(this.pass(count), this.at)
+  }
+
+  byte(): number {
+    return this.at < this.end ? this.bytes[this.at++]! : invalid('the record ends too early')
+  }
+
+  /** Reads an unsigned varint of up to 64 bits. Only one of more than 49 bits is a bigint. */
+  varint(): number | bigint {
+    const first = this.byte()
+    return first < 0x80 ? first : this.#longVarint(first & 0x7f)
+  }
+
+  /** Reads a varint of up to 64 bits, and returns its low 32, signed. */
+  varint32(): number {
+    let value = 0
+    for (let shift = 0; shift < 70; shift += 7) {
+      const byte = this.byte()
+      if (shift < 32) value |= (byte & 0x7f) << shift
+      if (byte < 0x80) return value
+    }
+    return invalid('a number has more than 64 bits')
+  }
+
+  /** Reads a zigzag varint, which is a number wherever a number can hold it. */
+  zigzag(): number | bigint {
+    const value = this.varint()
+    if (typeof value === 'bigint') return integerOf((value >> 1n) ^ -(value & 1n))
+    if (value <= 0x7fff_ffff) return (value >>> 1) ^ -(value & 1)
+    return value % 2 === 0 ? value / 2 : -(value + 1) / 2
+  }
+
+  /** Reads a zigzag varint that is a length or an index. */
+  count(): number {
+    const value = this.zigzag()
+    return typeof value === 'number' ? value : Number(value)
+  }
+
+  /** Returns a view that begins with the next bytes, and is valid until the next call. */
+  fixed(count: 4 | 8): DataView {
+    const at = this.pass(count)
+    const { bytes } = this
+    for (let i = 0; i < count; i++) scratchBytes[i] = bytes[at + i]!
+    return scratch
+  }
+
+  utf8(count: number): string {
+    const at = this.pass(count)
+    const bytes = this.bytes as Buffer & Slices
+    return (count <= SHORT_TEXT_BYTES ? asciiOf(bytes, at, count) : null) ?? bytes.utf8Slice(at, at + count)
+  }
+
+  latin1(count: number): string {
+    return (this.bytes as Buffer & Slices).latin1Slice(this.pass(count), this.at)
+  }
+
+  base64(count: number): string {
+    return (this.bytes as Buffer & Slices).base64Slice(this.pass(count), this.at)
+  }
+
+  #longVarint(first: number): number | bigint {
+    let value = first
+    for (let shift = 7; shift < 28; shift += 7) {
+      const byte = this.byte()
+      value |= (byte & 0x7f) << shift
+      if (byte < 0x80) return value
+    }
+    for (let factor = 2 ** 28; factor < 2 ** 49; factor *= 0x80) {
+      const byte = this.byte()
+      value += (byte & 0x7f) * factor
+      if (byte < 0x80) return value
+    }
+    let high = 0
+    for (let shift = 0; shift < 21; shift += 7) {
+      const byte = this.byte()
+      high |= (byte & 0x7f) << shift
+      if (byte < 0x80) return (BigInt(high & 0x7fff) << 49n) | BigInt(value)
+    }
+    return invalid('a number has more than 64 bits')
+  }
+}
+
+/** An integer is a number wherever a number can hold it. */
+export function integerOf(value: bigint): number | bigint {
+  const number = Number(value)
+  return Number.isSafeInteger(number) ? number : value
+}
+
+/** Returns how much room a field or a symbol of this name takes. */
+export function roomOf(name: string, form: Form): number {
+  return form === 'value' ? 1 : name.length + 8
+}
+
+/** Each has as many elements as its index, and is overwritten for each text. */
+const CODES = Array.from({ length: SHORT_TEXT_BYTES + 1 }, (_, length) => Array.from({ length }, () => 0))
+
+/** Returns null if a byte is not ASCII. */
+function asciiOf(bytes: Buffer, at: number, count: number): string | null {
+  const codes = CODES[count]!
+  for (let i = 0; i < count; i++) {
+    const byte = bytes[at + i]!
+    if (byte >= 0x80) return null
+    codes[i] = byte
+  }
+  return String.fromCharCode.apply(null, codes)
+}

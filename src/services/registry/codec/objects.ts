@@ -1,0 +1,101 @@
+// Makes a function of its own for each record or message, because V8 is several times quicker with a property whose
+// name stands in the code. Pure.
+//
+// Invariant: nothing of a schema enters the code but names, and those only as string literals.
+import { isObject, type JsonObject } from '../format/json.ts'
+import { step } from '../format/steps.ts'
+import type { Read } from './input.ts'
+import { type Mismatch, mustBe, type Write } from './mismatch.ts'
+import type { Output } from './output.ts'
+import { ownOf, plainOf } from './plain.ts'
+
+const COMPILING_STEPS = 200
+
+export interface WrittenField {
+  readonly name: string
+  /** The value may have the field under this name instead. */
+  readonly alias?: string | undefined
+  readonly write: Write
+  /** Without it, an absent field is not written. */
+  readonly writeAbsent?: ((output: Output) => Mismatch | undefined) | undefined
+}
+
+/** Returns the function whose source this is. The code sees each of `parts` by its name. */
+export function compiled<Made>(source: string, parts: Readonly<Record<string, unknown>>): Made {
+  step(COMPILING_STEPS + (source.length >> 2))
+  const constants = Object.keys(parts).map((name) => `const ${name} = parts.${name};`)
+  return new Function('parts', `'use strict'; ${constants.join('')} return ${source}`)(parts)
+}
+
+/** Returns the key of an object literal. Only a computed `__proto__` makes a property. */
+export function keyInCode(name: string): string {
+  return name === '__proto__' ? '["__proto__"]' : JSON.stringify(name)
+}
+
+/** Returns parts for `compiled` whose names are the prefix and an index. */
+export function numbered(prefix: string, parts: readonly unknown[]): Record<string, unknown> {
+  return Object.fromEntries(parts.map((part, i) => [`${prefix}${i}`, part]))
+}
+
+/** The reader makes an object of these fields, which it reads in this order. */
+export function objectReader(fields: readonly { readonly name: string; readonly read: Read }[], room: number): Read {
+  const members = fields.map(({ name }, i) => `${keyInCode(name)}: read${i}(input)`)
+  const readers = fields.map(({ read }) => read)
+  return compiled(
+    `(input) => { input.enter(${room}); const object = { ${members.join()} }; input.depth--; return object }`,
+    numbered('read', readers),
+  )
+}
+
+/** The writer takes an object whose keys pass `checkKeys`, and writes its fields in this order. */
+export function objectWriter(
+  wanted: string,
+  fields: readonly WrittenField[],
+  checkKeys: (object: JsonObject) => Mismatch | undefined,
+): Write {
+  const members = fields.map(({ name, alias, writeAbsent }, i) => {
+    const orAlias = alias === undefined ? '' : `if (value === undefined) value = plainOf(${memberInCode(alias)})`
+    return `value = plainOf(${memberInCode(name)}); ${orAlias}
+      mismatch = value === undefined ? ${writeAbsent ? `absent${i}(output)` : 'undefined'} : write${i}(value, output)
+      if (mismatch !== undefined) return mismatch.within(${JSON.stringify(name)})`
+  })
+  const source = `(object, output) => {
+    if (!isObject(object)) return mustBe(wanted, object)
+    step(${1 + fields.length})
+    let value, mismatch = checkKeys(object)
+    if (mismatch !== undefined) return mismatch
+    output.enter()
+    ${members.join('\n')}
+    output.depth--
+  }`
+  const writers = fields.map(({ write }) => write)
+  const ofAbsent = fields.map(({ writeAbsent }) => writeAbsent)
+  const helpers = { wanted, checkKeys, isObject, mustBe, step, plainOf, ownOf }
+  return compiled(source, { ...helpers, ...numbered('write', writers), ...numbered('absent', ofAbsent) })
+}
+
+function memberInCode(name: string): string {
+  return name in Object.prototype ? `ownOf(object, ${JSON.stringify(name)})` : `object[${JSON.stringify(name)}]`
+}
+
+/**
+ * Keeps the reader or writer of each type. A type is compiled when a value first has it, so a schema's size costs
+ * nothing beforehand, and a type may contain itself.
+ */
+export class ByType<Type, Made extends (one: never, other: never) => unknown> {
+  readonly #compile: (type: Type) => Made
+  readonly #made = new Map<Type, Made>()
+
+  constructor(compile: (type: Type) => Made) {
+    this.#compile = compile
+  }
+
+  of(type: Type): Made {
+    let made = this.#made.get(type)
+    const deferred = (one: never, other: never) => {
+      made ??= this.#made.getOrInsertComputed(type, this.#compile)
+      return made(one, other)
+    }
+    return made ?? (deferred as Made)
+  }
+}
