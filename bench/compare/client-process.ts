@@ -23,8 +23,8 @@ export class ClientProcess {
     this.#exited = once(this.#child, 'exit')
   }
 
-  async sample(): Promise<number[]> {
-    this.#child.send('sample')
+  async sample(request: object = {}): Promise<number[]> {
+    this.#child.send(request)
     return (await this.#nextMessage()) as number[]
   }
 

@@ -1,7 +1,11 @@
 // The Node clients behind one interface, each with acks=all and its batch calls. `isLone` asks for the lowest latency.
 //
-//   open({ bootstrap, topic, isLone, isQueue, require, before }) → { send(records), consume(onValue) }
+//   open({ bootstrap, registry, topic, isLone, isQueue, require, before }) → { send(records), consume(onValue) }
+//
+// With `registry`, millrace's client encodes and decodes values by the topic's schema.
 
+export const CALL_RECORDS = 1000
+export const CALLS_IN_FLIGHT = 5
 const group = `bench-${process.pid}`
 const QUEUE = { concurrency: 64, prefetch: 500, from: 'beginning' }
 
@@ -13,14 +17,15 @@ export const clients = {
   '@confluentinc/kafka-javascript': confluent,
 }
 
-async function millrace({ bootstrap, topic, isQueue }, entry = 'millrace/client') {
-  const log = await (await import(entry)).connect({ bootstrap })
-  const opened = await log.topic(topic)
+async function millrace({ bootstrap, registry, topic, isQueue }, entry = 'millrace/client') {
+  const log = await (await import(entry)).connect({ bootstrap, ...(registry && { registry }) })
+  const coding = registry && { schema: true }
+  const opened = await log.topic(topic, coding)
   let groupCount = 0
   return {
     send: (records) => Promise.all(records.map((record) => opened.send(record))),
     consume(onValue) {
-      const member = { group: `${group}-${groupCount++}`, topics: [topic] }
+      const member = { group: `${group}-${groupCount++}`, topics: [topic], ...coding }
       const handler = ({ value }) => onValue(value)
       return isQueue ? log.work({ ...member, ...QUEUE }, handler) : log.consume(member, handler)
     },
@@ -62,12 +67,14 @@ function platformatic({ bootstrap, topic, require }) {
   const { Consumer, Producer } = require('@platformatic/kafka')
   const options = { clientId: 'bench', bootstrapBrokers: [bootstrap] }
   const producer = new Producer({ ...options, acks: -1 })
+  let groupCount = 0
   return {
     send: (messages) => producer.send({ messages }),
     async consume(onValue) {
-      const consumer = new Consumer({ ...options, groupId: group })
+      const consumer = new Consumer({ ...options, groupId: `${group}-${groupCount++}` })
       const stream = await consumer.consume({ topics: [topic], mode: 'earliest', autocommit: 1000 })
       stream.on('data', ({ value }) => onValue(value))
+      return { close: () => consumer.close(true) }
     },
   }
 }

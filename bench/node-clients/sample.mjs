@@ -2,10 +2,8 @@
 // the figures.
 import { createRequire } from 'node:module'
 import { timed } from '../timed.mjs'
-import { clients } from './clients.mjs'
+import { CALL_RECORDS, CALLS_IN_FLIGHT, clients } from './clients.mjs'
 
-const CALL_RECORDS = 1000
-const CALLS_IN_FLIGHT = 5
 const { name, packages, recordBytes, count, seconds, ...options } = JSON.parse(process.argv[2])
 const client = await clients[name]({ ...options, require: createRequire(`${packages}/`) })
 const value = Buffer.alloc(recordBytes, 'x')
