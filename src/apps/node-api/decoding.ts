@@ -29,7 +29,9 @@ const OUTAGE_MESSAGES = /^Connection (terminated|is closed)/
 /** @internal */
 export function decodingBySchema(schemas: Schemas): Decode {
   const rethrow = (error: unknown) => {
-    throw error instanceof RegistryUnavailableError ? outageOf('the schema registry', error) : error
+    if (error instanceof RegistryUnavailableError) throw outageOf('the schema registry', error)
+    // The process forbids generated code, which is not the record's fault.
+    throw (error as Error).name === 'EvalError' ? outageOf('compiling the schema', error) : error
   }
   return (topic, record) => {
     const value = schemas.decode(topic, record)

@@ -1,6 +1,6 @@
 // Values as JSON, and the types that keep a program from claiming that bytes are anything else.
 import { isAnyArrayBuffer, isDate, isMap, isNativeError, isPromise, isRegExp, isSet } from 'node:util/types'
-import { exactly, mayHaveLongInteger } from '../../base/lib/long-integers.ts'
+import { parseExactly } from '../../base/lib/long-integers.ts'
 import { UndecodableError } from '../../client/log/errors.ts'
 import type { LogRecord } from '../../client/log/records.ts'
 
@@ -53,7 +53,7 @@ export function jsonDecoderOf({ json = false, schema }: Partial<JsonOptions> & {
       throw new UndecodableError(`${topic}: the value at offset ${offset} cannot be decoded: ${why}`, { cause })
     }
     try {
-      const parsed: unknown = JSON.parse(UTF_8.decode(value), mayHaveLongInteger(value) ? exactly : undefined)
+      const parsed = parseExactly(UTF_8.decode(value))
       const checked = json === true ? parsed : json(parsed)
       return isPromise(checked) ? checked.catch(refuse) : checked
     } catch (cause) {
@@ -67,15 +67,11 @@ export function jsonEncoderOf(json: JsonOptions['json']): (value: unknown) => st
   return (value) => {
     const text = JSON.stringify(value, refuseLosses)
     if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
-    const checked = typeof json === 'function' ? json(parsedAgain(text)) : null
+    const checked = typeof json === 'function' ? json(parseExactly(text)) : null
     if (!isPromise(checked)) return text
     checked.catch(() => undefined)
     throw new TypeError("a send cannot wait for the topic's json function, so that must not be async")
   }
-}
-
-function parsedAgain(text: string): unknown {
-  return JSON.parse(text, mayHaveLongInteger(Buffer.from(text)) ? exactly : undefined)
 }
 
 /**

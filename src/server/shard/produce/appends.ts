@@ -279,17 +279,19 @@ export class Appends {
    * Hands the batch to another thread if it needs one, or if an earlier batch of its log is there. Returns whether it
    * did.
    */
-  #offload(log: PartitionLog, { append, flags, attributes }: ValidatedBatch): boolean {
+  #offload(log: PartitionLog, batch: ValidatedBatch): boolean {
+    const { append, flags, attributes } = batch
     if (append.isRecompressed || append.marker !== null) return false
     const { decompressions, recompressions } = this.#options
     const { codec, checksRecords, schemaParts } = log.config
     const isUnvalidated = checksRecords && (flags & BATCH_IS_UNCHECKED) !== 0
     const needsOtherCodec = codec !== null && codec !== (attributes & COMPRESSION_MASK)
-    const needsJob = needsOtherCodec || (schemaParts !== null && !append.isInternal)
+    const needsJob =
+      needsOtherCodec || (schemaParts !== null && !append.isInternal && !recompressions.hasKnownSchemas(batch))
     if (!append.isValidated && (decompressions.has(log) || (isUnvalidated && !needsJob)) && decompressions.add(append))
       return true
     if (!isUnvalidated && !needsJob && !recompressions.has(log)) return false
-    recompressions.add(append)
+    recompressions.add(append, isUnvalidated || needsJob)
     return true
   }
 

@@ -1,6 +1,6 @@
 // Has background threads recompress the batches whose topic has another codec, and validate those that the add-on
 // cannot decompress. See recompress.ts. The batches of a topic with schema validation pass here too, and then wait for
-// `SchemaValidation`.
+// `SchemaValidation`, unless that knows their ids already.
 //
 // Owner: the shard.
 // Order: a log has one job at a time. Later batches of the log wait behind it, whether they need a job or not.
@@ -13,10 +13,13 @@ import { Pieces } from '../../../base/memory/pieces.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { hashOfId, NO_HASH_ID } from '../../../base/model/key-hashes.ts'
+import { BATCH_IS_UNCHECKED } from '../../../base/native/contract.ts'
+import { COMPRESSION_MASK } from '../../../base/wire/record-batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { Append } from './append.ts'
 import type { Recompressed, RecompressionJob, RecompressionRules } from './recompress.ts'
 import type { SchemaValidation } from './schema-validation.ts'
+import type { ValidatedBatch } from './validated-batch.ts'
 
 /** The interval at which a result retries to allocate. Other threads free memory without a notification. */
 const ROOM_RETRY_MS = 1
@@ -46,6 +49,8 @@ export class Recompressions {
   readonly #pieces: Pieces
   /** The batches of each log that wait or are in its job, oldest first. */
   readonly #queues = new Map<PartitionLog, Append[]>()
+  /** These batches of the queues need no job of their own. */
+  readonly #onlyWaiting = new Set<Append>()
   /** The logs whose next job may begin, oldest first. */
   readonly #ready: PartitionLog[] = []
   readonly #done: Done[] = []
@@ -75,8 +80,19 @@ export class Recompressions {
     return this.#done.length > 0 ? this.nowMs : Number.POSITIVE_INFINITY
   }
 
+  /** The batch's topic has schema validation. What the add-on has not decompressed on this thread is not read here. */
+  hasKnownSchemas({ append, flags, attributes }: ValidatedBatch): boolean {
+    if ((flags & BATCH_IS_UNCHECKED) !== 0 || append.isValidated) return false
+    const { identity, config } = append.log!
+    const bytes = this.#options.arenas[append.arena]!.bytes.subarray(append.offset, append.offset + append.length)
+    const isCompressed = (attributes & COMPRESSION_MASK) !== Codec.None
+    return this.#options.schemas.isKnownToPass(identity.topic, config.schemaParts!, bytes, isCompressed, this.nowMs)
+  }
+
   /** The append must have its log, and its batch header must have been validated. */
-  add(append: Append): void {
+  add(append: Append, needsJob: boolean): void {
+    if (needsJob) this.#onlyWaiting.delete(append)
+    else this.#onlyWaiting.add(append)
     const log = append.log!
     const queue = this.#queues.get(log)
     if (queue !== undefined) {
@@ -135,9 +151,12 @@ export class Recompressions {
   /** Returns false if there is no room for all of the results. */
   #pass({ log, results }: Done): boolean {
     const queue = this.#queues.get(log)!
+    // Those that have only waited go with the job before them, or a busy log would never get out of its queue.
+    while (results.length < LIMITS.recompressionBatchesMax && this.#onlyWaiting.has(queue[results.length]!))
+      results.push(ErrorCode.None)
     let count = 0
     while (count < results.length && this.#passOne(queue[count]!, results[count]!)) count++
-    queue.splice(0, count)
+    for (const append of queue.splice(0, count)) this.#onlyWaiting.delete(append)
     results.splice(0, count)
     if (results.length > 0) return false
     this.#jobs--

@@ -1,20 +1,23 @@
 // Finds the schema ids in a batch of a topic with `confluent.key.schema.validation` or
 // `confluent.value.schema.validation`.
 //
-// Thread: usually a background thread. Stateless.
+// Thread: a shard or a background thread. Stateless.
+import { bufferOf, viewOf } from '../../../base/lib/view-of.ts'
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import { type RecordPart, SCHEMA_ID_HEADERS, type SchemaId, schemaIdAt } from '../../../base/wire/schema-id.ts'
 
 /** No producer uses this many versions at once. */
 const IDS_MAX = 1000
+const HEADERS = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) }
 
 /** Returns the distinct ids of an uncompressed batch, or null if a key or value that is not null has none. */
 export function schemaIdsOf(batch: Uint8Array, part: RecordPart): SchemaId[] | null {
-  const bytes = Buffer.from(batch.buffer, batch.byteOffset, batch.length)
-  const header = Buffer.from(SCHEMA_ID_HEADERS[part])
+  const bytes = bufferOf(batch)
+  const header = HEADERS[part]
   const ids = new Set<SchemaId>()
+  let last: SchemaId | null = null
   const cursor = new RecordCursor()
-  cursor.reset(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length)
+  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
   while (cursor.next()) {
     let at = part === 'key' ? cursor.keyOffset : cursor.valueOffset
     let length = part === 'key' ? cursor.keyLength : cursor.valueLength
@@ -26,7 +29,8 @@ export function schemaIdsOf(batch: Uint8Array, part: RecordPart): SchemaId[] | n
       length = cursor.headerValueLength
     }
     const id = schemaIdAt(bytes, at, length)
-    if (id === null || ids.add(id).size > IDS_MAX) return null
+    if (id === null || (id !== last && ids.add(id).size > IDS_MAX)) return null
+    last = id
   }
   return [...ids]
 }

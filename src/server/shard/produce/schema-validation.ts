@@ -1,13 +1,17 @@
-// Asks the node's schema registry whether the ids of batches are registered under their topic's subjects.
+// Asks the node's schema registry whether the ids of batches are registered under their topic's subjects, and remembers
+// those that are. A batch whose ids are all remembered waits neither for the registry nor for another thread.
 //
-// Owner: the shard. Only topics with schema validation come here, with the ids that `Recompressions` has found.
+// Owner: the shard. Only topics with schema validation come here.
 
+import { decompressedBatch } from '../../../base/compression/record-batches.ts'
+import { LIMITS } from '../../../base/config/limits.ts'
 import { NO_SCHEMA_REGISTRY, RECORDS_WITH_UNKNOWN_SCHEMA } from '../../../base/model/append-results.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import type { SchemaId } from '../../../base/wire/schema-id.ts'
+import type { RecordPart, SchemaId } from '../../../base/wire/schema-id.ts'
 import type { Recompressed } from './recompress.ts'
+import { schemaIdsOf } from './schema-ids.ts'
 
-/** A deleted version passes for this long. */
+/** A deleted version passes for this long. An id that is in use is asked for again after half of it. */
 const KNOWN_MS = 1000
 
 /** Resolves to null if the registry cannot tell now. Never rejects. */
@@ -16,35 +20,77 @@ export type AreRegistered = (subject: string, ids: readonly SchemaId[]) => Promi
 export class SchemaValidation {
   /** It is undefined on a node without a registry. */
   readonly #areRegistered: AreRegistered | undefined
-  readonly #verdicts = new Map<string, Promise<boolean | null>>()
-  #forgetAtMs = 0
+  /** By subject and id, the time of the last question that the registry has affirmed. */
+  readonly #affirmedMs = new Map<string, number>()
+  /** The questions that are on their way, by subject and ids. */
+  readonly #questions = new Map<string, Promise<boolean | null>>()
+  #sweepAtMs = 0
 
   constructor(areRegistered: AreRegistered | undefined) {
     this.#areRegistered = areRegistered
   }
 
-  /** Replaces the result of each batch that must be rejected by its error. */
-  validate(topic: string, results: readonly Recompressed[], nowMs: number): Promise<Recompressed[]> {
-    if (nowMs >= this.#forgetAtMs) {
-      this.#verdicts.clear()
-      this.#forgetAtMs = nowMs + KNOWN_MS
-    }
-    return Promise.all(results.map((result) => this.#validate(topic, result)))
+  /** The add-on has validated the batch's records. False only means that `validate` must decide. */
+  isKnownToPass(topic: string, parts: readonly RecordPart[], batch: Uint8Array, isCompressed: boolean, nowMs: number) {
+    const records = isCompressed ? decompressedOrNull(batch) : batch
+    if (records === null || this.#areRegistered === undefined) return false
+    return parts.every((part) => {
+      const ids = schemaIdsOf(records, part)
+      return ids !== null && this.#areKnown(`${topic}-${part}`, ids, nowMs)
+    })
   }
 
-  async #validate(topic: string, result: Recompressed): Promise<Recompressed> {
+  /** Replaces the result of each batch that must be rejected by its error. */
+  validate(topic: string, results: readonly Recompressed[], nowMs: number): Promise<Recompressed[]> {
+    return Promise.all(results.map((result) => this.#validate(topic, result, nowMs)))
+  }
+
+  async #validate(topic: string, result: Recompressed, nowMs: number): Promise<Recompressed> {
     if (typeof result === 'number') return result
     if (this.#areRegistered === undefined) return NO_SCHEMA_REGISTRY
     for (const { part, ids } of result.schemaIds ?? []) {
       if (ids === null) return RECORDS_WITH_UNKNOWN_SCHEMA
-      if (ids.length === 0) continue
-      const key = `${topic} ${part} ${ids}`
-      if (!this.#verdicts.has(key)) this.#verdicts.set(key, this.#areRegistered(`${topic}-${part}`, ids))
-      const verdict = await this.#verdicts.get(key)
-      if (verdict === true) continue
-      this.#verdicts.delete(key)
-      return verdict === null ? ErrorCode.RequestTimedOut : RECORDS_WITH_UNKNOWN_SCHEMA
+      const subject = `${topic}-${part}`
+      const verdict = this.#areKnown(subject, ids, nowMs) || (await this.#ask(subject, ids, nowMs))
+      if (verdict !== true) return verdict === null ? ErrorCode.RequestTimedOut : RECORDS_WITH_UNKNOWN_SCHEMA
     }
     return result
+  }
+
+  #areKnown(subject: string, ids: readonly SchemaId[], nowMs: number): boolean {
+    let oldestMs = nowMs
+    for (const id of ids)
+      oldestMs = Math.min(oldestMs, this.#affirmedMs.get(`${subject} ${id}`) ?? Number.NEGATIVE_INFINITY)
+    if (nowMs - oldestMs >= KNOWN_MS) return false
+    if (nowMs - oldestMs >= KNOWN_MS / 2) void this.#ask(subject, ids, nowMs)
+    return true
+  }
+
+  #ask(subject: string, ids: readonly SchemaId[], nowMs: number): Promise<boolean | null> {
+    this.#sweep(nowMs)
+    return this.#questions.getOrInsertComputed(`${subject} ${ids}`, async (question) => {
+      const verdict = await this.#areRegistered!(subject, ids)
+      this.#questions.delete(question)
+      for (const id of ids) {
+        if (verdict === true) this.#affirmedMs.set(`${subject} ${id}`, nowMs)
+        else if (verdict === false) this.#affirmedMs.delete(`${subject} ${id}`)
+      }
+      return verdict
+    })
+  }
+
+  #sweep(nowMs: number): void {
+    if (nowMs < this.#sweepAtMs) return
+    this.#sweepAtMs = nowMs + KNOWN_MS
+    for (const [key, affirmedMs] of this.#affirmedMs) if (nowMs - affirmedMs >= KNOWN_MS) this.#affirmedMs.delete(key)
+  }
+}
+
+/** The background thread reports whatever fails here. */
+function decompressedOrNull(batch: Uint8Array): Uint8Array | null {
+  try {
+    return decompressedBatch(batch, LIMITS.decompressedInlineBytesMax)
+  } catch {
+    return null
   }
 }

@@ -33,7 +33,7 @@ export class AvroReaders {
       case 'double':
         return isValue ? readDouble : (input) => printable(readDouble(input))
       case 'string':
-        return (input) => input.utf8(input.count())
+        return (input) => input.utf8(input.count(), false)
       case 'bytes':
       case 'fixed':
         return this.#bytes(type)
@@ -142,7 +142,7 @@ function mapReader(readItem: Read, itemRoom: number): Read {
     const map = {}
     for (let count = readBlockLength(input); count > 0; count = readBlockLength(input)) {
       input.occupy(count * itemRoom)
-      for (let i = 0; i < count; i++) setOwn(map, input.utf8(input.count()), readItem(input))
+      for (let i = 0; i < count; i++) setOwn(map, input.utf8(input.count(), false), readItem(input))
     }
     input.depth--
     return map

@@ -113,17 +113,14 @@ function unstrained(write: Write): Write {
 }
 
 function writeText(text: string, output: Output): Mismatch | undefined {
-  const start = output.openSized()
-  if (!output.utf8(text)) return mustBe(WELL_FORMED, text)
-  output.closeSized(start, 2)
-  return undefined
+  return output.sizedUtf8(text, 2) ? undefined : mustBe(WELL_FORMED, text)
 }
 
 function integerWriter(type: Type, hasLogical: boolean, wanted: () => string): Write {
   const limit = type.kind === 'int' ? 2 ** 31 : 2 ** 63
   const logical = hasLogical ? logicalNumberOf(type) : undefined
   return (value, output) => {
-    const integer = exactInteger(value) ?? logical?.read(value) ?? null
+    const integer = Number.isInteger(value) ? (value as number) : (exactInteger(value) ?? logical?.read(value) ?? null)
     if (integer === null || integer >= limit || integer < -limit) return mustBe(wanted, value)
     if (typeof value === 'string') output.strain += Strain.TextAsTime
     else if (integer === 0 && Object.is(value, -0)) output.strain += Strain.OtherKind
@@ -133,7 +130,7 @@ function integerWriter(type: Type, hasLogical: boolean, wanted: () => string): W
 
 function floatWriter(isSingle: boolean, wanted: () => string): Write {
   return (value, output) => {
-    const number = doubleOf(value)
+    const number = typeof value === 'number' ? value : doubleOf(value)
     if (number === null || (isSingle && !isWithinFloat(number))) return mustBe(wanted, value)
     if (typeof value !== 'number') output.strain += strainOfDouble(value, number)
     if (!isSingle) return void output.double(number)

@@ -1,6 +1,7 @@
 // Reads the numbers and texts of a record's binary, and bounds what may be built from it. Pure.
 //
 // Invariant: every read ends within the record, or throws. A varint is a number while that is exact.
+import { isUtf8 } from 'node:buffer'
 import { DEPTH_MAX, invalid } from '../format/schema.ts'
 
 /** `value` is what a program gets. The others are printed as JSON, and `logical` also has Avro's times as texts. */
@@ -18,11 +19,14 @@ const ROOM_PER_BYTE = 16
 const CHARACTERS_MAX = 32 << 20
 /** An object or an array takes this much room without its members. */
 export const CONTAINER_ROOM = 6
-/** A text of up to this many bytes is quicker to build here than by a call into Node. */
-const SHORT_TEXT_BYTES = 12
+/**
+ * A call into Node costs more than a short text. So one call makes a string of the next bytes, and the short texts of
+ * ASCII are cut from that. Such a text keeps the whole string alive, which is why that is small.
+ */
+const WINDOW_BYTES = 1024
+const SHORT_TEXT_BYTES = 64
 
 const scratch = new DataView(new ArrayBuffer(8))
-const scratchBytes = new Uint8Array(scratch.buffer)
 
 /** Node documents only `toString`, which finds these by the encoding's name on each call. */
 interface Slices {
@@ -39,6 +43,9 @@ export class Input {
   skippedCount = 0
   depth = 0
   #room: number
+  #window = ''
+  #windowOf: Buffer | null = null
+  #windowAt = 0
 
   constructor(bytes: Buffer, at = 0, form: Form = 'value') {
     this.bytes = bytes
@@ -115,14 +122,28 @@ export class Input {
   fixed(count: 4 | 8): DataView {
     const at = this.pass(count)
     const { bytes } = this
-    for (let i = 0; i < count; i++) scratchBytes[i] = bytes[at + i]!
+    for (let i = 0; i < count; i += 4) {
+      const from = at + i
+      scratch.setInt32(
+        i,
+        bytes[from]! | (bytes[from + 1]! << 8) | (bytes[from + 2]! << 16) | (bytes[from + 3]! << 24),
+        true,
+      )
+    }
     return scratch
   }
 
-  utf8(count: number): string {
+  /** What is no UTF-8 becomes replacement characters, unless `isStrict`. */
+  utf8(count: number, isStrict: boolean): string {
     const at = this.pass(count)
-    const bytes = this.bytes as Buffer & Slices
-    return (count <= SHORT_TEXT_BYTES ? asciiOf(bytes, at, count) : null) ?? bytes.utf8Slice(at, at + count)
+    const { bytes } = this
+    if (count > SHORT_TEXT_BYTES || !isAscii(bytes, at, at + count)) return textOf(bytes, at, at + count, isStrict)
+    if (bytes !== this.#windowOf || at < this.#windowAt || at + count > this.#windowAt + this.#window.length) {
+      this.#window = (bytes as Buffer & Slices).latin1Slice(at, Math.min(bytes.length, at + WINDOW_BYTES))
+      this.#windowOf = bytes
+      this.#windowAt = at
+    }
+    return this.#window.slice(at - this.#windowAt, at + count - this.#windowAt)
   }
 
   latin1(count: number): string {
@@ -166,16 +187,13 @@ export function roomOf(name: string, form: Form): number {
   return form === 'value' ? 1 : name.length + 8
 }
 
-/** Each has as many elements as its index, and is overwritten for each text. */
-const CODES = Array.from({ length: SHORT_TEXT_BYTES + 1 }, (_, length) => Array.from({ length }, () => 0))
+export function textOf(bytes: Buffer, start: number, end: number, isStrict: boolean): string {
+  const text = (bytes as Buffer & Slices).utf8Slice(start, end)
+  const isSound = !isStrict || !text.includes('\ufffd') || isUtf8(bytes.subarray(start, end))
+  return isSound ? text : invalid('a text is not UTF-8')
+}
 
-/** Returns null if a byte is not ASCII. */
-function asciiOf(bytes: Buffer, at: number, count: number): string | null {
-  const codes = CODES[count]!
-  for (let i = 0; i < count; i++) {
-    const byte = bytes[at + i]!
-    if (byte >= 0x80) return null
-    codes[i] = byte
-  }
-  return String.fromCharCode.apply(null, codes)
+function isAscii(bytes: Buffer, start: number, end: number): boolean {
+  for (let at = start; at < end; at++) if (bytes[at]! >= 0x80) return false
+  return true
 }

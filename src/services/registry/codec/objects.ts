@@ -1,7 +1,7 @@
 // Makes a function of its own for each record or message, because V8 is several times quicker with a property whose
 // name stands in the code. Pure.
 //
-// Invariant: nothing of a schema enters the code but names, and those only as string literals.
+// Invariant: nothing of a schema enters the code but numbers, and names as string literals.
 import { isObject, type JsonObject } from '../format/json.ts'
 import { step } from '../format/steps.ts'
 import type { Read } from './input.ts'
@@ -10,6 +10,12 @@ import type { Output } from './output.ts'
 import { ownOf, plainOf } from './plain.ts'
 
 const COMPILING_STEPS = 200
+/** So many types of a schema are compiled before a value has them. V8 inlines the calls between those. */
+const EAGER_TYPES = 64
+/** It spares most calls of `plainOf`, and V8 knows the value's class where this stands. */
+const MAY_NOT_BE_PLAIN = `typeof value === 'object'
+  ? value?.constructor !== Object || value.toJSON !== undefined
+  : typeof value === 'function'`
 
 export interface WrittenField {
   readonly name: string
@@ -54,13 +60,14 @@ export function objectWriter(
   checkKeys: (object: JsonObject) => Mismatch | undefined,
 ): Write {
   const members = fields.map(({ name, alias, writeAbsent }, i) => {
-    const orAlias = alias === undefined ? '' : `if (value === undefined) value = plainOf(${memberInCode(alias)})`
-    return `value = plainOf(${memberInCode(name)}); ${orAlias}
+    const orAlias = alias === undefined ? '' : `if (value === undefined) value = ${memberInCode(alias)}`
+    return `value = ${memberInCode(name)}; ${orAlias}
+      if (${MAY_NOT_BE_PLAIN}) value = plainOf(value)
       mismatch = value === undefined ? ${writeAbsent ? `absent${i}(output)` : 'undefined'} : write${i}(value, output)
       if (mismatch !== undefined) return mismatch.within(${JSON.stringify(name)})`
   })
   const source = `(object, output) => {
-    if (!isObject(object)) return mustBe(wanted, object)
+    if (object?.constructor !== Object && !isObject(object)) return mustBe(wanted, object)
     step(${1 + fields.length})
     let value, mismatch = checkKeys(object)
     if (mismatch !== undefined) return mismatch
@@ -79,12 +86,13 @@ function memberInCode(name: string): string {
 }
 
 /**
- * Keeps the reader or writer of each type. A type is compiled when a value first has it, so a schema's size costs
- * nothing beforehand, and a type may contain itself.
+ * Keeps the reader or writer of each type. All but the first few are compiled when a value first has them, so a large
+ * schema costs little beforehand, and a type may contain itself.
  */
 export class ByType<Type, Made extends (one: never, other: never) => unknown> {
   readonly #compile: (type: Type) => Made
   readonly #made = new Map<Type, Made>()
+  readonly #eager = new Set<Type>()
 
   constructor(compile: (type: Type) => Made) {
     this.#compile = compile
@@ -92,6 +100,10 @@ export class ByType<Type, Made extends (one: never, other: never) => unknown> {
 
   of(type: Type): Made {
     let made = this.#made.get(type)
+    if (made === undefined && this.#eager.size < EAGER_TYPES && !this.#eager.has(type)) {
+      this.#eager.add(type)
+      return this.#made.getOrInsertComputed(type, this.#compile)
+    }
     const deferred = (one: never, other: never) => {
       made ??= this.#made.getOrInsertComputed(type, this.#compile)
       return made(one, other)

@@ -7,7 +7,7 @@ const SLAB_BYTES = 64 << 10
 /** No batch is longer. A schema's defaults can make much of a small value. */
 const RECORD_BYTES_MAX = 1 << 30
 /** A text of up to this many characters is quicker to copy here than by a call into Node. */
-const SHORT_TEXT_LENGTH = 40
+const SHORT_TEXT_LENGTH = 12
 
 /** Node documents only `write`, which finds these by the encoding's name on each call. */
 interface Writes {
@@ -20,6 +20,7 @@ export class Output {
   strain = 0
   #slab = Buffer.alloc(0)
   #view = new DataView(this.#slab.buffer)
+  #slabBytes = 0
   #start = 0
   #at = 0
 
@@ -43,7 +44,7 @@ export class Output {
     const record = this.#slab.subarray(this.#start, this.#at)
     this.#start = this.#at
     // A slab that was made for a long record is not kept.
-    if (this.#slab.length > SLAB_BYTES << 4) this.#moveTo(SLAB_BYTES)
+    if (this.#slabBytes > SLAB_BYTES << 4) this.#moveTo(SLAB_BYTES)
     return record
   }
 
@@ -66,7 +67,8 @@ export class Output {
   /** The value is a safe integer, and not negative. */
   varint(value: number): void {
     this.#reserve(8)
-    this.#at = putVarint(this.#slab, this.#at, value)
+    if (value < 0x80) this.#slab[this.#at++] = value
+    else this.#at = putVarint(this.#slab, this.#at, value)
   }
 
   /** Writes the low 64 bits, unsigned. */
@@ -106,19 +108,34 @@ export class Output {
   utf8(text: string): boolean {
     const { length } = text
     this.#reserve(length > SLAB_BYTES ? Buffer.byteLength(text) : 3 * length)
-    const slab = this.#slab as Buffer & Writes
-    const at = this.#at
-    let i = 0
+    const count = (this.#slab as Buffer & Writes).utf8Write(text, this.#at, this.#slabBytes - this.#at)
+    this.#at += count
+    return count === length || text.isWellFormed()
+  }
+
+  /** Works like `utf8` between `openSized` and `closeSized`. */
+  sizedUtf8(text: string, factor: 1 | 2): boolean {
+    const { length } = text
     if (length <= SHORT_TEXT_LENGTH) {
-      for (; i < length; i++) {
+      this.#reserve(1 + length)
+      const slab = this.#slab
+      const at = this.#at + 1
+      let bits = 0
+      for (let i = 0; i < length; i++) {
         const code = text.charCodeAt(i)
-        if (code >= 0x80) break
+        bits |= code
         slab[at + i] = code
       }
+      if (bits < 0x80) {
+        slab[at - 1] = length * factor
+        this.#at = at + length
+        return true
+      }
     }
-    const count = i === length ? length : slab.utf8Write(text, at, slab.length - at)
-    this.#at = at + count
-    return count === length || text.isWellFormed()
+    const start = this.openSized()
+    const isExact = this.utf8(text)
+    this.closeSized(start, factor)
+    return isExact
   }
 
   encoded(text: string, encoding: 'latin1' | 'base64'): void {
@@ -136,11 +153,13 @@ export class Output {
   closeSized(position: number, factor: 1 | 2): void {
     const count = this.length - position
     const value = count * factor
-    if (value >= 0x80) {
-      const extra = Math.floor((31 - Math.clz32(value)) / 7)
-      const end = this.#extend(extra)
-      this.#slab.copyWithin(end - count + extra, end - count, end)
+    if (value < 0x80) {
+      this.#slab[this.#start + position - 1] = value
+      return
     }
+    const extra = Math.floor((31 - Math.clz32(value)) / 7)
+    const end = this.#extend(extra)
+    this.#slab.copyWithin(end - count + extra, end - count, end)
     putVarint(this.#slab, this.#start + position - 1, value)
   }
 
@@ -160,7 +179,7 @@ export class Output {
   }
 
   #reserve(count: number): void {
-    if (this.#at + count > this.#slab.length) this.#grow(this.length + count)
+    if (this.#at + count > this.#slabBytes) this.#grow(this.length + count)
   }
 
   #grow(needed: number): void {
@@ -173,6 +192,7 @@ export class Output {
     this.#at = this.#slab.copy(slab, 0, this.#start, this.#at)
     this.#start = 0
     this.#slab = slab
+    this.#slabBytes = slabBytes
     this.#view = new DataView(slab.buffer)
   }
 }

@@ -37,8 +37,8 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && isUint8Array(value)
 }
 
-function isPlainObject(value: { toJSON?: unknown }): boolean {
-  return Object.getPrototypeOf(value) === Object.prototype && typeof value.toJSON !== 'function'
+export function isPlainObject(value: { toJSON?: unknown }): boolean {
+  return Object.getPrototypeOf(value) === Object.prototype && value.toJSON === undefined
 }
 
 /** As in JSON, the result of a `toJSON` is not asked for its own. */

@@ -1,6 +1,6 @@
 // Reads and writes JSON whose numbers keep their digits. Pure.
 import { isDeeperThan } from '../../../base/model/json-depth.ts'
-import { DEPTH_MAX, invalid, orInvalid } from './schema.ts'
+import { DEPTH_MAX, invalid } from './schema.ts'
 import { step } from './steps.ts'
 
 export type JsonObject = Readonly<Record<string, unknown>>
@@ -10,8 +10,12 @@ const STRING = /"[^"\\]*(?:\\[\s\S][^"\\]*)*"?/
 const NUMBER = /-?\d[\d.eE+-]*/
 const EXCERPT_LENGTH = 80
 
-/** Any number that a double may not hold has 16 digits or an exponent. Digits within a string may match too. */
-const LONG_NUMBER = /(?:^|[:,[])\s*(-?(?:[\d.]{16}|[\d.]{1,15}[eE])[\d.eE+-]*)/g
+/**
+ * A number that a double may not hold has 16 digits or an exponent. Both patterns may also match within a string. They
+ * begin with what is rare and then look behind, as in long-integers.ts.
+ */
+const LONG_NUMBERS = new RegExp(String.raw`${'[\\d.]'.repeat(16)}(?<=(?:^|[:,[\s])-?[\d.]{16})[\d.]*`, 'g')
+const EXPONENT = /\d[eE][\d+-](?<=(?:^|[:,[\s])-?[\d.]{1,40}[eE].)/
 /** A blank outside a string is beside one of these characters, or at an end of the text. */
 const BLANK = /\s[,:\]}]|[,:[{]\s|^\s|\s$/
 const STRING_OR_BLANKS = new RegExp(`(${STRING.source})|\\s+`, 'g')
@@ -39,24 +43,34 @@ export function replaceOutsideStrings(text: string, pattern: RegExp, replace: (m
 /** Each number becomes `Digits`. */
 export function parseJson(text: string): unknown {
   if (isDeeperThan(text, DEPTH_MAX)) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
-  return parsedBy(text, (_, value, context) => (typeof value === 'number' ? new Digits(context!.source!) : value))
+  return parsedBy(parseDigits, text)
 }
 
 /** Works like `parseJson` if a number needs it. Otherwise numbers stay numbers, which is several times quicker. */
 export function parseValue(text: string): unknown {
-  LONG_NUMBER.lastIndex = 0
-  for (let match = LONG_NUMBER.exec(text); match !== null; match = LONG_NUMBER.exec(text)) {
-    const number = Number(match[1])
-    if (`${number}` !== match[1] || Math.abs(number) > Number.MAX_SAFE_INTEGER) return parseJson(text)
-  }
-  return parsedBy(text)
+  const isPlain = (text.match(LONG_NUMBERS) ?? []).every(isShortest) && !EXPONENT.test(text)
+  return isPlain ? parsedBy(JSON.parse, text) : parseJson(text)
 }
 
-export function parsedBy(
-  text: string,
-  reviver?: (key: string, value: unknown, context?: { readonly source?: string }) => unknown,
-): unknown {
-  return orInvalid('it is not JSON', () => JSON.parse(text, reviver))
+/** Turns the error of a parser of JSON into a `SchemaError`. */
+export function parsedBy(parse: (text: string) => unknown, text: string): unknown {
+  try {
+    return parse(text)
+  } catch (error) {
+    return invalid(`it is not JSON: ${(error as Error).message}`)
+  }
+}
+
+function parseDigits(text: string): unknown {
+  return JSON.parse(text, (_, value, context?: { readonly source?: string }) =>
+    typeof value === 'number' ? new Digits(context!.source!) : value,
+  )
+}
+
+/** Returns whether a double is printed with just these digits, and holds them. */
+function isShortest(digits: string): boolean {
+  const number = Number(digits)
+  return `${number}` === digits && number <= Number.MAX_SAFE_INTEGER
 }
 
 export function printJson(value: unknown): string {

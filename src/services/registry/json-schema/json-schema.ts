@@ -1,5 +1,5 @@
 // A JSON Schema. Pure.
-import { exactly } from '../../../base/lib/long-integers.ts'
+import { parseExactly } from '../../../base/lib/long-integers.ts'
 import type { Codecs, Decoder, Encoder } from '../codec/codecs.ts'
 import type { Form } from '../codec/input.ts'
 import {
@@ -24,7 +24,7 @@ export class JsonSchema implements Schema, Codecs {
     // Python writes these numbers, which JSON does not have. Confluent's registry stores them as strings.
     this.text = compact(replaceOutsideStrings(text, /NaN|-?Infinity/, (word) => `"${word}"`))
     const documents = new Map(Array.from(imports, ([name, schema]) => [name, schema.#document]))
-    this.#document = new Document(JSON.parse(this.text, exactly), documents, origin === 'new')
+    this.#document = new Document(parseExactly(this.text), documents, origin === 'new')
   }
 
   normalized(): string {

@@ -42,8 +42,8 @@ const TOKEN = new RegExp(String.raw`${ESCAPE.source}|${COUNT.source}|\[(?:[^\]\\
 /** JavaScript lacks this way to set flags, which the schemas of Java and Python often begin with. */
 const LEADING_FLAGS = /^\(\?([ims]+)\)/
 
-const START: Term = { kind: 'start' }
-const END: Term = { kind: 'end' }
+export const START: Condition = { kind: 'start' }
+export const END: Condition = { kind: 'end' }
 const BOUNDARIES: Readonly<Record<string, string>> = {
   '\\b': String.raw`(?<=\w)(?!\w)|(?<!\w)(?=\w)`,
   '\\B': String.raw`(?<=\w)(?=\w)|(?<!\w)(?!\w)`,

@@ -11,7 +11,7 @@ import { once } from '../format/libraries.ts'
 import { invalid } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
 import { matchesByBacktracking } from './backtracking.ts'
-import { type Condition, parsePattern, type Term } from './pattern-syntax.ts'
+import { type Condition, END, parsePattern, START, type Term } from './pattern-syntax.ts'
 
 const STATES_MAX = 500_000
 /** These three are in words of memory. */
@@ -39,7 +39,7 @@ class StateSet {
   readonly isMatch: boolean = false
   ifTrue: StateSet | undefined
   ifFalse: StateSet | undefined
-  byAscii: (StateSet | undefined)[] | undefined
+  readonly byAscii = new Array<StateSet | undefined>(ASCII).fill(undefined)
   byCodePoint: Map<number, StateSet> | undefined
 
   constructor(entered: readonly State[], answers: ReadonlyMap<Condition, boolean>, exit: State) {
@@ -83,12 +83,13 @@ class Automaton {
   run(text: string, ends: Uint8Array | null, verdicts: Map<Condition, Uint8Array> | null): boolean {
     const isBackward = this.#isBackward
     const last = isBackward ? 0 : text.length
+    const way = isBackward ? -1 : 1
     let known = verdicts
     step(1 + text.length)
-    this.#first ??= this.#setOf([this.#entry])
+    this.#first ??= new StateSet([this.#entry], new Map(), this.#exit)
     for (let set = this.#first, at = isBackward ? text.length : 0; ;) {
       for (let question = set.question; question !== null; question = set.question) {
-        let holds = at === (question.kind === 'start' ? 0 : text.length)
+        let holds = at === (question === START ? 0 : text.length)
         if (question.kind === 'lookaround') {
           known ??= new Map()
           holds = (this.#verdictsOf(question, text, known)[at] === 1) !== question.isNegated
@@ -100,9 +101,15 @@ class Automaton {
         ends[at] = 1
       }
       if (at === last) return false
-      const code = isBackward ? codePointBefore(text, at) : text.codePointAt(at)!
-      at += (isBackward ? -1 : 1) * (code > 0xffff ? 2 : 1)
-      set = (code < ASCII ? set.byAscii?.[code] : set.byCodePoint?.get(code)) ?? this.#advanced(set, code)
+      let code = text.charCodeAt(isBackward ? at - 1 : at)
+      if (code < ASCII) {
+        at += way
+        set = set.byAscii[code] ?? this.#advanced(set, code)
+      } else {
+        code = isBackward ? codePointBefore(text, at) : text.codePointAt(at)!
+        at += code > 0xffff ? 2 * way : way
+        set = set.byCodePoint?.get(code) ?? this.#advanced(set, code)
+      }
     }
   }
 
@@ -135,10 +142,8 @@ class Automaton {
     step(set.taking.length)
     const taken = set.taking.flatMap((state) => (state.takes!.test(character) ? state.next() : []))
     const next = this.#setOf([...new Set([this.#entry, ...taken])])
-    if (code < ASCII) {
-      set.byAscii ??= new Array(ASCII).fill(undefined)
-      set.byAscii[code] = next
-    } else {
+    if (code < ASCII) set.byAscii[code] = next
+    else {
       set.byCodePoint = (set.byCodePoint ?? new Map()).set(code, next)
       this.#keep(4)
     }
@@ -151,7 +156,8 @@ class Automaton {
       .join()
     let set = this.#sets.get(key)
     if (set !== undefined) return set
-    set = new StateSet(entered, new Map(), this.#exit)
+    // A character has been taken, so the edge at which the pass began is behind it.
+    set = new StateSet(entered, new Map([[this.#isBackward ? END : START, false]]), this.#exit)
     this.#keep(SET_WORDS + 2 * entered.length + set.taking.length)
     this.#sets.set(key, set)
     return set

@@ -1,9 +1,8 @@
 // Decodes and encodes the records of a JSON Schema, which are JSON in UTF-8. Only what is written is checked. Pure.
-import { isUtf8 } from 'node:buffer'
-import { exactly, mayHaveLongInteger } from '../../../base/lib/long-integers.ts'
+import { parseExactly } from '../../../base/lib/long-integers.ts'
 import { isDeeperThan } from '../../../base/model/json-depth.ts'
 import type { Decoder, Encoder } from '../codec/codecs.ts'
-import { type Form, Input } from '../codec/input.ts'
+import { type Form, textOf } from '../codec/input.ts'
 import { Mismatch, mustBe } from '../codec/mismatch.ts'
 import { isBytes, plainOf, setOwn } from '../codec/plain.ts'
 import { type JsonObject, parsedBy, withoutBlanks, withoutEscapes } from '../format/json.ts'
@@ -12,14 +11,16 @@ import type { Rules } from './rules.ts'
 import { Validator } from './validate.ts'
 
 const WHOLE = '$'
-const LONG_DIGITS = /\d{16}/
+
+interface Found {
+  hasLongInteger: boolean
+}
 
 export function jsonDecoder(form: Form): Decoder {
   return (bytes, at) => {
-    const text = new Input(bytes, at).utf8(bytes.length - at)
-    if (text.includes('\ufffd') && !isUtf8(bytes.subarray(at))) invalid('it is not UTF-8')
-    if (form === 'value') return parsedBy(text, mayHaveLongInteger(bytes, at) ? exactly : undefined)
-    parsedBy(text)
+    const text = textOf(bytes, at, bytes.length, true)
+    if (form === 'value') return parsedBy(parseExactly, text)
+    parsedBy(JSON.parse, text)
     return withoutEscapes(withoutBlanks(text))
   }
 }
@@ -28,40 +29,47 @@ export function jsonEncoder(rules: Rules): Encoder {
   const check = new Validator().checkOf(rules)
   return {
     writeValue(given, output) {
+      if (check.of(given, null, DEPTH_MAX + 1) === undefined) return void output.utf8(JSON.stringify(given))
       const found = { hasLongInteger: false }
-      const value = jsonOf(given, 0, found)
-      const mismatch = value instanceof Mismatch ? value : check.of(value ?? null, null)
+      const value = jsonOf(given, 0, found) ?? null
+      const mismatch = value instanceof Mismatch ? value : check.of(value, null)
       mismatch?.refuse(WHOLE)
-      output.utf8(found.hasLongInteger ? JSON.stringify(value, withLongIntegers) : JSON.stringify(value ?? null))
+      output.utf8(found.hasLongInteger ? JSON.stringify(value, withLongIntegers) : JSON.stringify(value))
     },
     writeJson(json, output) {
       if (json.length > 2 * DEPTH_MAX && isDeeperThan(json, DEPTH_MAX)) tooDeep()
-      check.of(parsedBy(json, LONG_DIGITS.test(json) ? exactly : undefined), null)?.refuse(WHOLE)
+      check.of(parsedBy(parseExactly, json), null)?.refuse(WHOLE)
       if (!output.utf8(withoutBlanks(json))) invalid('it has half of a surrogate pair')
     },
   }
 }
 
 /**
- * Returns what JSON has of a program's value, or a mismatch. A part is copied only if something in it changes, which is
- * rare.
+ * Returns what JSON has of a program's value, or a mismatch. A part is copied only if something in it changes.
  */
-function jsonOf(given: unknown, depth: number, found: { hasLongInteger: boolean }): unknown {
-  if (typeof given === 'string' || typeof given === 'boolean') return given
-  if (typeof given === 'number' && Math.abs(given) <= Number.MAX_SAFE_INTEGER) return given
+function jsonOf(given: unknown, depth: number, found: Found): unknown {
   const value = plainOf(given)
-  if (typeof value === 'symbol' || (typeof value === 'number' && !Number.isFinite(value)) || isBytes(value))
-    return mustBe('a value of JSON', value)
-  found.hasLongInteger ||= typeof value === 'bigint' || typeof value === 'number'
-  if (typeof value !== 'object' || value === null) return value
-  if (depth >= DEPTH_MAX) tooDeep()
-  return Array.isArray(value) ? arrayOf(value, depth + 1, found) : objectOf(value as JsonObject, depth + 1, found)
+  if (typeof value === 'object' && value !== null && !isBytes(value)) {
+    if (depth >= DEPTH_MAX) tooDeep()
+    return Array.isArray(value) ? arrayOf(value, depth + 1, found) : objectOf(value as JsonObject, depth + 1, found)
+  }
+  if (value === undefined || value === null || isUsualScalar(value)) return value
+  if (typeof value !== 'bigint' && !Number.isFinite(value)) return mustBe('a value of JSON', value)
+  found.hasLongInteger = true
+  return value
 }
 
-function arrayOf(items: readonly unknown[], depth: number, found: { hasLongInteger: boolean }): unknown {
-  let copy: unknown[] | undefined
+function isUsualScalar(value: unknown): boolean {
+  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
+  return typeof value === 'string' || typeof value === 'boolean'
+}
+
+function arrayOf(items: readonly unknown[], depth: number, found: Found): unknown {
+  // `JSON.stringify` would print what the `toJSON` of an array's class returns, which is not what is checked.
+  let copy = 'toJSON' in items ? [...items] : undefined
   for (let i = 0; i < items.length; i++) {
     const given = items[i]
+    if (isUsualScalar(given)) continue
     const item = jsonOf(given, depth, found) ?? null
     if (item === given) continue
     if (item instanceof Mismatch) return item.within(i)
@@ -71,10 +79,11 @@ function arrayOf(items: readonly unknown[], depth: number, found: { hasLongInteg
   return copy ?? items
 }
 
-function objectOf(object: JsonObject, depth: number, found: { hasLongInteger: boolean }): unknown {
+function objectOf(object: JsonObject, depth: number, found: Found): unknown {
   let copy: Record<string, unknown> | undefined
   for (const key in object) {
     const given = object[key]
+    if (isUsualScalar(given)) continue
     const member = jsonOf(given, depth, found)
     if (member === given && member !== undefined) continue
     if (member instanceof Mismatch) return member.within(key)

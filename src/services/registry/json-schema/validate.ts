@@ -3,15 +3,18 @@
 // The rules of each subschema become a `Check` when a value first reaches them. All checks have one shape, so V8
 // compiles the few methods below once for every schema.
 import { Mismatch, missing } from '../codec/mismatch.ts'
+import { isPlainObject } from '../codec/plain.ts'
 import { excerpt, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
+import { type CheckMembers, membersChecker } from './named-members.ts'
 import { matcherOf } from './pattern.ts'
 import {
   ANYTHING,
   isMultiple,
   isWithin,
   KINDS,
+  type Kind,
   keyOf,
   type Limit,
   limitText,
@@ -19,6 +22,7 @@ import {
   type Rules,
   typeText,
   UNEVALUATED,
+  type Values,
 } from './rules.ts'
 
 /**
@@ -29,11 +33,11 @@ type Met = (Rules | number)[] | null
 
 interface Member {
   readonly name: string
-  readonly checks: readonly Check[]
+  readonly check: Check
   readonly isRequired: boolean
 }
 
-const bitOf = (kind: (typeof KINDS)[number]) => 1 << KINDS.indexOf(kind)
+const bitOf = (kind: Kind) => 1 << KINDS.indexOf(kind)
 const NULL = bitOf('null')
 const BOOLEAN = bitOf('boolean')
 const INTEGER = bitOf('integer')
@@ -41,15 +45,20 @@ const FRACTION = bitOf('fraction')
 const STRING = bitOf('string')
 const ARRAY = bitOf('array')
 const OBJECT = bitOf('object')
-/** So many of the last object's members are remembered by their position. */
-const POSITIONS_MAX = 1000
+/** The keys of a map may be of any number and length. */
+const KEPT_MEMBERS_MAX = 500
+const KEPT_NAME_LENGTH_MAX = 100
+/** Compiling costs as much as checking some dozen objects, and a comparison of schemas checks one. */
+const OBJECTS_BEFORE_COMPILING = 4
+
+const NOT_JSON = () => 'is not JSON as it stands'
 
 export class Validator {
   readonly #checks = new Map<Rules, Check>()
   readonly #matchers = new Map<string, (text: string) => boolean>()
 
   checkOf(rules: Rules): Check {
-    return this.#checks.get(rules) ?? this.#checks.getOrInsert(rules, new Check(rules, this))
+    return this.#checks.get(rules) ?? this.#checks.getOrInsert(rules, new Check(withoutDetour(rules), this))
   }
 
   matcherOf(pattern: string): (text: string) => boolean {
@@ -92,6 +101,10 @@ class Check {
   readonly #asksWhatIsEvaluated: boolean
   /** Most objects of a topic have the same keys in the same order, which spares the lookups. */
   readonly #members: Member[] = []
+  readonly #membersByName = new Map<string, Member>()
+  #objectCount = 0
+  #ofNamed: CheckMembers | null = null
+  #namedCount = 0
   #required: ReadonlySet<string> | undefined
   #otherItems: Check | undefined
   #matches: ((text: string) => boolean) | undefined
@@ -117,30 +130,31 @@ class Check {
     this.#asksWhatIsEvaluated = rules[UNEVALUATED] !== undefined
   }
 
-  /** After a mismatch, `met` may have entries that the caller must drop. */
-  of(value: unknown, met: Met): Mismatch | undefined {
+  /**
+   * After a mismatch, `met` may have entries that the caller must drop. With `levels`, the value is a program's. It
+   * then fits only if all of it is JSON as it stands, in fewer levels than that. So most values need no other walk.
+   */
+  of(value: unknown, met: Met, levels = 0): Mismatch | undefined {
     step(3)
+    if (levels !== 0 && (levels === 1 || !isJsonAsItStands(value))) return new Mismatch(NOT_JSON)
+    const inner = levels === 0 ? 0 : levels - 1
     const kind = kindBitOf(value)
-    if ((this.#kinds & kind) === 0) return this.#wrongKind(value)
-    if (this.#values?.includes(value) === false) return breaks(value, () => `enum ${this.#values!.text}`)
+    if ((this.#kinds & kind) === 0) return breaksKinds(value, this.#rules.kinds!)
     const own = this.#asksWhatIsEvaluated ? [] : met
     let mismatch: Mismatch | undefined
     if (kind === STRING) mismatch = this.#ofString(value as string)
     else if (kind === INTEGER || kind === FRACTION) mismatch = this.#ofNumeric(value as number | bigint)
-    else if (kind === OBJECT) mismatch = this.#looksInside ? this.#ofObject(value as JsonObject) : undefined
-    else if (kind === ARRAY) mismatch = this.#ofArray(value as unknown[], own)
+    else if (kind === OBJECT)
+      mismatch = this.#looksInside || inner > 0 ? this.#ofObject(value as JsonObject, inner) : undefined
+    else if (kind === ARRAY) mismatch = this.#ofArray(value as unknown[], own, inner)
+    if (mismatch === undefined && this.#values?.includes(value) === false) return breaksValues(value, this.#values)
     if (this.#isComposed) mismatch ??= this.#ofComposition(value, kind, own)
     return own === null || mismatch !== undefined ? mismatch : this.#conclude(value, kind, own, met)
   }
 
-  #wrongKind(value: unknown): Mismatch {
-    const kinds = this.#rules.kinds!
-    return kinds.length === 0 ? new Mismatch(() => 'is not allowed') : breaks(value, () => `type ${typeText(kinds)}`)
-  }
-
   #ofNumeric(value: number | bigint): Mismatch | undefined {
     const factor = this.#multipleOf
-    if (factor !== undefined && !isMultiple(value, factor)) return breaks(value, () => `multipleOf ${factor}`)
+    if (factor !== undefined && !isMultiple(value, factor)) return breaks(value, `multipleOf ${factor}`)
     return this.#ofNumber === null ? undefined : ofLimits(this.#ofNumber, value, value)
   }
 
@@ -149,21 +163,27 @@ class Check {
     const pattern = this.#pattern
     if (mismatch !== undefined || pattern === undefined) return mismatch
     this.#matches ??= this.#validator.matcherOf(pattern)
-    return this.#matches(value) ? undefined : breaks(value, () => `pattern ${pattern}`)
+    return this.#matches(value) ? undefined : breaks(value, `pattern ${pattern}`)
   }
 
-  #ofArray(value: readonly unknown[], met: Met): Mismatch | undefined {
-    const { items, uniqueItems, contains } = this.#rules
+  #ofArray(value: readonly unknown[], met: Met, levels: number): Mismatch | undefined {
+    const { items } = this.#rules
     const ofSize = this.#ofItems === null ? undefined : ofLimits(this.#ofItems, value.length, value)
     if (ofSize !== undefined) return ofSize
-    if (items !== undefined) {
-      const { first } = items
-      this.#otherItems ??= this.#validator.checkOf(items.others)
+    if (items !== undefined || levels > 0) {
+      const firstCount = items?.first.length ?? 0
+      this.#otherItems ??= this.#validator.checkOf(items?.others ?? ANYTHING)
       for (let i = 0; i < value.length; i++) {
-        const mismatch = (i < first.length ? this.#validator.checkOf(first[i]!) : this.#otherItems).of(value[i], null)
+        const check = i < firstCount ? this.#validator.checkOf(items!.first[i]!) : this.#otherItems
+        const mismatch = check.of(value[i], null, levels)
         if (mismatch !== undefined) return mismatch.within(i)
       }
     }
+    return this.#rules.uniqueItems || this.#rules.contains ? this.#ofItemsTogether(value, met) : undefined
+  }
+
+  #ofItemsTogether(value: readonly unknown[], met: Met): Mismatch | undefined {
+    const { uniqueItems, contains } = this.#rules
     if (uniqueItems) {
       const seen = new Set<string>()
       const repeated = value.findIndex((item) => seen.size === seen.add(keyOf(item)).size)
@@ -177,38 +197,64 @@ class Check {
       : undefined
   }
 
-  #ofObject(value: JsonObject): Mismatch | undefined {
+  #ofObject(value: JsonObject, levels: number): Mismatch | undefined {
+    step(this.#namedCount)
+    const ofNamed = this.#ofNamed === null ? null : this.#ofNamed(value, levels)
+    if (ofNamed !== null) return ofNamed
+
     const members = this.#members
     this.#required ??= new Set(this.#rules.required)
+    if (++this.#objectCount === OBJECTS_BEFORE_COMPILING) this.#ofNamed = this.#compileNamed()
     let count = 0
     let requiredCount = 0
     for (const name in value) {
       const remembered = count < members.length ? members[count] : undefined
       const member = remembered !== undefined && remembered.name === name ? remembered : this.#memberOf(name, count)
-      if (member instanceof Mismatch) return member
-      const { checks } = member
-      for (let i = 0; i < checks.length; i++) {
-        const mismatch = checks[i]!.of(value[name], null)
-        if (mismatch !== undefined) return mismatch.within(name)
-      }
+      if (member === null) return hasBadName(name)
+      const mismatch = member.check.of(value[name], null, levels)
+      if (mismatch !== undefined) return mismatch.within(name)
       if (member.isRequired) requiredCount++
       count++
     }
     step(count)
-    if (requiredCount < this.#required.size) {
-      step(this.#required.size)
-      return missing().within(this.#rules.required!.find((name) => !Object.hasOwn(value, name))!)
-    }
+    if (requiredCount < this.#required.size) return firstMissing(value, this.#required)
     return this.#ofProperties === null ? undefined : ofLimits(this.#ofProperties, count, value)
   }
 
-  #memberOf(name: string, position: number): Member | Mismatch {
+  /** Returns null if the rules ask more of an object than that each named member fits. */
+  #compileNamed(): CheckMembers | null {
     const { members, propertyNames } = this.#rules
-    if (propertyNames !== undefined && !this.#accepts(propertyNames, name, null))
-      return new Mismatch(() => `has the name ${excerpt(name)}, which breaks propertyNames`)
-    const checks = this.#validator.rulesOfMember(members, name).map((rules) => this.#validator.checkOf(rules))
-    const member = { name, checks, isRequired: this.#required!.has(name) }
-    if (position < POSITIONS_MAX) this.#members[position] = member
+    if (members === undefined || members.patterned.size > 0 || propertyNames || this.#ofProperties) return null
+    const { named } = members
+    const required = this.#required!
+    const isUsual = named.size > 0 && named.size <= KEPT_MEMBERS_MAX && required.isSubsetOf(named)
+    if (!isUsual || named.keys().some((name) => name in Object.prototype)) return null
+    this.#namedCount = named.size
+    const checkOf = (rules: Rules) => this.#validator.checkOf(rules)
+    return membersChecker(
+      Array.from(named, ([name, rules]) => ({
+        name,
+        rules: withoutDetour(rules),
+        check: checkOf(rules),
+        isRequired: required.has(name),
+      })),
+    )
+  }
+
+  /** Returns null if the name breaks `propertyNames`. */
+  #memberOf(name: string, position: number): Member | null {
+    const { members, propertyNames } = this.#rules
+    let member = this.#membersByName.get(name)
+    if (member === undefined) {
+      if (propertyNames !== undefined && !this.#accepts(propertyNames, name, null)) return null
+      const all = this.#validator.rulesOfMember(members, name)
+      const check =
+        all.length > 1 ? new Check({ allOf: all }, this.#validator) : this.#validator.checkOf(all[0] ?? ANYTHING)
+      member = { name, check, isRequired: this.#required!.has(name) }
+      if (name.length > KEPT_NAME_LENGTH_MAX) return member
+      if (this.#membersByName.size < KEPT_MEMBERS_MAX) this.#membersByName.set(name, member)
+    }
+    if (position < KEPT_MEMBERS_MAX) this.#members[position] = member
     return member
   }
 
@@ -221,9 +267,9 @@ class Check {
     }
     // Each branch that takes the value counts for what is evaluated.
     if (anyOf && this.#countAccepting(anyOf, value, met, met === null ? 1 : anyOf.length) === 0)
-      return breaks(value, () => 'anyOf')
-    if (oneOf && this.#countAccepting(oneOf, value, met, 2) !== 1) return breaks(value, () => 'oneOf')
-    if (not && this.#accepts(not, value, null)) return breaks(value, () => 'not')
+      return breaks(value, 'anyOf')
+    if (oneOf && this.#countAccepting(oneOf, value, met, 2) !== 1) return breaks(value, 'oneOf')
+    if (not && this.#accepts(not, value, null)) return breaks(value, 'not')
     for (const name of dependencies && kind === OBJECT ? Object.keys(value as object) : []) {
       step()
       const mismatch = dependencies!.has(name) ? validator.checkOf(dependencies!.get(name)!).of(value, met) : undefined
@@ -276,6 +322,20 @@ class Check {
   }
 }
 
+/** A subschema that has only a `$ref` is its target. */
+function withoutDetour(rules: Rules): Rules {
+  const isDetour = rules.allOf?.length === 1 && Object.keys(rules).length === 1 && rules[UNEVALUATED] === undefined
+  return isDetour ? rules.allOf![0]! : rules
+}
+
+/** It looks at one level. */
+function isJsonAsItStands(value: unknown): boolean {
+  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
+  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean'
+  if (value === null) return true
+  return Array.isArray(value) ? (value as { toJSON?: unknown }).toJSON === undefined : isPlainObject(value)
+}
+
 function kindBitOf(value: unknown): number {
   if (typeof value === 'string') return STRING
   if (typeof value === 'number') return Number.isInteger(value) ? INTEGER : FRACTION
@@ -283,17 +343,33 @@ function kindBitOf(value: unknown): number {
   return typeof value === 'boolean' ? BOOLEAN : INTEGER
 }
 
+function firstMissing(value: JsonObject, required: ReadonlySet<string>): Mismatch {
+  step(required.size)
+  return missing().within(required.values().find((name) => !Object.hasOwn(value, name))!)
+}
+
 function ofLimits(limits: readonly Limit[], size: number | bigint, value: unknown): Mismatch | undefined {
-  for (let i = 0; i < limits.length; i++) if (!isWithin(limits[i]!, size)) return breaksLimit(value, limits[i]!)
+  for (let i = 0; i < limits.length; i++) if (!isWithin(limits[i]!, size)) return breaks(value, limitText(limits[i]!))
   return undefined
 }
 
-function breaksLimit(value: unknown, limit: Limit): Mismatch {
-  return breaks(value, () => limitText(limit))
+// These are apart from the checks, because a function that has a closure allocates on each call.
+function breaks(value: unknown, rule: string): Mismatch {
+  return new Mismatch(() => `is ${excerpt(value)}, which breaks ${rule}`)
 }
 
-function breaks(value: unknown, rule: () => string): Mismatch {
-  return new Mismatch(() => `is ${excerpt(value)}, which breaks ${rule()}`)
+function hasBadName(name: string): Mismatch {
+  return new Mismatch(() => `has the name ${excerpt(name)}, which breaks propertyNames`)
+}
+
+function breaksKinds(value: unknown, kinds: readonly Kind[]): Mismatch {
+  return new Mismatch(() =>
+    kinds.length === 0 ? 'is not allowed' : `is ${excerpt(value)}, which breaks type ${typeText(kinds)}`,
+  )
+}
+
+function breaksValues(value: unknown, values: Values): Mismatch {
+  return new Mismatch(() => `is ${excerpt(value)}, which breaks enum ${values.text}`)
 }
 
 /** JSON Schema counts code points. */

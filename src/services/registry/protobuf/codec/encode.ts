@@ -145,25 +145,25 @@ function keysChecker(
   fields: readonly Field[],
   byKey: ReadonlyMap<string, Field>,
 ): (object: JsonObject) => Mismatch | undefined {
-  const positions = new Map(fields.map((field, i) => [field, i]))
+  const plainNames = fields.filter(({ oneof }) => oneof === null).map(({ name }) => name)
+  const positions = new Map(plainNames.map((name, i) => [name, i]))
   return (object) => {
-    let members: Field[] | undefined
+    let members: Map<string, string> | undefined
     let next = 0
     for (const key in object) {
-      const field = next < fields.length && key === fields[next]!.name ? fields[next]! : byKey.get(key)
-      next = field === fields[next] ? next + 1 : (positions.get(field!) ?? next) + 1
-      if (field !== undefined && field.oneof === null && key === field.name) continue
+      const position = next < plainNames.length && key === plainNames[next] ? next : positions.get(key)
+      next = (position ?? next - 1) + 1
+      if (position !== undefined) continue
 
       const value = object[key]
       if (isAbsent(value) || !Object.hasOwn(object, key)) continue
+      const field = byKey.get(key)
       if (field === undefined) return hasNoField(key)
       if (key !== field.name && !isAbsent(ownOf(object, field.name))) return hasBoth(key, field.name, 'one field')
       if (field.oneof === null || (value === null && !hasNull(field.element))) continue
-      members ??= []
-      step(members.length >> 2)
-      const rival = members.find(({ oneof }) => oneof === field.oneof)
-      if (rival !== undefined) return hasBoth(rival.name, key, `members of the oneof ${field.oneof}`)
-      members.push(field)
+      members ??= new Map()
+      const first = members.getOrInsert(field.oneof, key)
+      if (first !== key) return hasBoth(first, key, `members of the oneof ${field.oneof}`)
     }
     return undefined
   }

@@ -1,6 +1,5 @@
 // Reads and writes Protobuf's scalars and enums, in the forms of its JSON. A program gets 64-bit integers, NaN and the
 // infinities as numbers or bigints instead. Pure.
-import { isUtf8 } from 'node:buffer'
 import type { DescEnum } from '@bufbuild/protobuf'
 import { type Form, type Input, integerOf, type Read } from '../../codec/input.ts'
 import { mustBe, WELL_FORMED, type Write } from '../../codec/mismatch.ts'
@@ -45,16 +44,11 @@ const READERS: Readonly<Record<ScalarName, Read>> = {
   sfixed64: (input) => integerOf(input.fixed(8).getBigInt64(0, true)),
   float: (input) => input.fixed(4).getFloat32(0, true),
   double: (input) => input.fixed(8).getFloat64(0, true),
-  string: (input) => input.utf8(readLength(input)),
+  string: (input) => input.utf8(readLength(input), false),
   bytes: (input) => input.base64(readLength(input)),
 }
 
-function readCheckedText(input: Input): string {
-  const length = readLength(input)
-  const text = input.utf8(length)
-  const isSound = !text.includes('\ufffd') || isUtf8(input.bytes.subarray(input.at - length, input.at))
-  return isSound ? text : invalid('a string is not UTF-8')
-}
+const readCheckedText: Read = (input) => input.utf8(readLength(input), true)
 
 export function scalarReader(name: ScalarName, checksUtf8: boolean, form: Form): Read {
   const read = READERS[name]
@@ -97,7 +91,7 @@ function integerWriter(name: ScalarName, write: (value: Integer, output: Output)
   const least = /^(u|fixed)/.test(name) ? 0 : -size / 2
   const limit = least + size
   return (value, output) => {
-    const integer = exactInteger(unquoted(value))
+    const integer = Number.isInteger(value) ? (value as number) : exactInteger(unquoted(value))
     return integer === null || integer < least || integer >= limit ? mustBe(name, value) : void write(integer, output)
   }
 }
@@ -115,17 +109,16 @@ const WRITERS: Readonly<Record<ScalarName, Write>> = {
   fixed64: integerWriter('fixed64', writeFixed64),
   sfixed64: integerWriter('sfixed64', writeFixed64),
   float(value, output) {
-    const number = doubleOf(unquoted(value))
+    const number = typeof value === 'number' ? value : doubleOf(unquoted(value))
     return number === null || !isWithinFloat(number) ? mustBe('float', value) : void output.float(number)
   },
   double(value, output) {
-    const number = doubleOf(unquoted(value))
+    const number = typeof value === 'number' ? value : doubleOf(unquoted(value))
     return number === null ? mustBe('double', value) : void output.double(number)
   },
   string(value, output) {
     if (typeof value !== 'string') return mustBe('string', value)
-    const start = output.openSized()
-    return output.utf8(value) ? void output.closeSized(start, 1) : mustBe(WELL_FORMED, value)
+    return output.sizedUtf8(value, 1) ? undefined : mustBe(WELL_FORMED, value)
   },
   bytes(value, output) {
     if (isBytes(value)) {
