@@ -38,7 +38,8 @@ static int32_t validate_records(const uint8_t* batch, size_t length, int32_t lim
                             .base_timestamp = int64(batch + AT_BASE_TIMESTAMP),
                             .has_gaps = is_trusted,
                             .bytes_max = decompression.bytes_max,
-                            .key_hash = static_cast<KeyHash>((limits & KEY_HASH_MASK) >> KEY_HASH_SHIFT)};
+                            .key_hash = static_cast<KeyHash>((limits & KEY_HASH_MASK) >> KEY_HASH_SHIFT),
+                            .reads_schema_ids = (limits & RUN_SCHEMA_IDS) != 0};
     const RecordsVerdict verdict = walk_records(batch + HEADER_BYTES, length - HEADER_BYTES, unpacker, rules, seen);
     if (verdict == RecordsVerdict::INVALID) return RUN_INVALID_RECORD;
     if (verdict == RecordsVerdict::TOO_LONG && decompression.rejects_longer) return RUN_TOO_LONG;
@@ -60,6 +61,8 @@ static int32_t validate_records(const uint8_t* batch, size_t length, int32_t lim
   row[BATCH_FLAGS] = flags;
   row[BATCH_KEY_FIRST] = static_cast<int32_t>(seen.keys.first);
   row[BATCH_KEY_STRIDE] = static_cast<int32_t>(seen.keys.stride);
+  row[BATCH_KEY_SCHEMA_ID] = seen.key_schema.id();
+  row[BATCH_VALUE_SCHEMA_ID] = seen.value_schema.id();
   row[BATCH_DECOMPRESSED_RECORD_MAX] = codec == 0 ? 0 : seen.length_max;
   put64(row, BATCH_MAX_TIMESTAMP, is_header_right ? declared : seen.timestamp_max);
   put64(row, BATCH_MIN_TIMESTAMP, seen.timestamp_min);
@@ -199,6 +202,7 @@ void register_batch(Napi::Env env, Napi::Object exports) {
     {"RUN_DECOMPRESS", RUN_DECOMPRESS},
     {"KEY_HASH_SHIFT", KEY_HASH_SHIFT},
     {"KEY_HASH_MASK", KEY_HASH_MASK},
+    {"RUN_SCHEMA_IDS", RUN_SCHEMA_IDS},
     {"RUN_RESULT_WORDS", RUN_RESULT_WORDS},
     {"RUN_OK", RUN_OK},
     {"RUN_CORRUPT", RUN_CORRUPT},
@@ -226,6 +230,8 @@ void register_batch(Napi::Env env, Napi::Object exports) {
     {"BATCH_DECOMPRESSED_RECORD_MAX", BATCH_DECOMPRESSED_RECORD_MAX},
     {"BATCH_KEY_FIRST", BATCH_KEY_FIRST},
     {"BATCH_KEY_STRIDE", BATCH_KEY_STRIDE},
+    {"BATCH_KEY_SCHEMA_ID", BATCH_KEY_SCHEMA_ID},
+    {"BATCH_VALUE_SCHEMA_ID", BATCH_VALUE_SCHEMA_ID},
     {"BATCH_HAS_NULL_KEY", BATCH_HAS_NULL_KEY},
     {"BATCH_HAS_LATER_RECORD", BATCH_HAS_LATER_RECORD},
     {"BATCH_IS_UNCHECKED", BATCH_IS_UNCHECKED},

@@ -18,6 +18,7 @@ inline constexpr int32_t RUN_DECOMPRESS = 1 << 17;
 // These two bits are a KeyHash, in the flags of a run and in BATCH_FLAGS.
 inline constexpr int32_t KEY_HASH_SHIFT = 18;
 inline constexpr int32_t KEY_HASH_MASK = 3 << KEY_HASH_SHIFT;
+inline constexpr int32_t RUN_SCHEMA_IDS = 1 << 20;
 // One row of `runResults`: status, valid batches, first row in `batches`, where validation stopped.
 inline constexpr int32_t RUN_RESULT_WORDS = 4;
 
@@ -30,7 +31,7 @@ inline constexpr int32_t RUN_TOO_MANY = 5;
 inline constexpr int32_t RUN_TABLE_FULL = 6;
 inline constexpr int32_t RUN_TOO_LONG = 7;
 
-inline constexpr int32_t BATCH_WORDS = 21;
+inline constexpr int32_t BATCH_WORDS = 23;
 inline constexpr int32_t BATCH_OFFSET = 0;
 inline constexpr int32_t BATCH_LENGTH = 1;
 inline constexpr int32_t BATCH_RECORD_COUNT = 2;
@@ -48,6 +49,8 @@ inline constexpr int32_t BATCH_MIN_TIMESTAMP = 16;
 inline constexpr int32_t BATCH_DECOMPRESSED_RECORD_MAX = 18;
 inline constexpr int32_t BATCH_KEY_FIRST = 19;
 inline constexpr int32_t BATCH_KEY_STRIDE = 20;
+inline constexpr int32_t BATCH_KEY_SCHEMA_ID = 21;
+inline constexpr int32_t BATCH_VALUE_SCHEMA_ID = 22;
 
 inline constexpr int32_t BATCH_HAS_NULL_KEY = 1;
 inline constexpr int32_t BATCH_HAS_LATER_RECORD = 2;

@@ -28,8 +28,8 @@ struct BatchPlace {
   const uint8_t* arena;
   size_t from;
   size_t to;
-  /** The bits of KEY_HASH_MASK. */
-  int32_t key_hash;
+  /** The bits of KEY_HASH_MASK and RUN_SCHEMA_IDS. */
+  int32_t flags;
 };
 
 // The thread, which the first batch starts, and the state that it shares with its owner.
@@ -86,7 +86,7 @@ class DecompressorThread {
       const uint32_t slot = at % DECOMPRESSOR_SLOTS;
       const BatchPlace& place = places_[slot];
       BatchRows row{rows_ + slot * BATCH_WORDS, 0, 1};
-      validate_run(place.arena, place.from, place.to, 1 | RUN_DECOMPRESS | place.key_hash, decompression_, row,
+      validate_run(place.arena, place.from, place.to, 1 | RUN_DECOMPRESS | place.flags, decompression_, row,
                    results_ + slot * RUN_RESULT_WORDS);
       std::atomic_ref<int32_t>(progress_[DECOMPRESSOR_DONE]).store(static_cast<int32_t>(at + 1));
       const uint64_t done_ns = now_ns();
@@ -165,19 +165,19 @@ class BatchDecompressor : public Napi::ObjectWrap<BatchDecompressor> {
  private:
   static void end_with_environment(void* thread) { static_cast<DecompressorThread*>(thread)->finish(); }
 
-  // submit(arena: number, offset: number, length: number, hashId: number): void
+  // submit(arena: number, offset: number, length: number, runFlags: number): void
   Napi::Value submit(const Napi::CallbackInfo& info) {
     const Napi::Env env = info.Env();
-    uint32_t arena, offset, length, hash_id;
+    uint32_t arena, offset, length, run_flags;
     if (thread_ == nullptr || napi_get_value_uint32(env, info[0], &arena) != napi_ok ||
         napi_get_value_uint32(env, info[1], &offset) != napi_ok || napi_get_value_uint32(env, info[2], &length) != napi_ok ||
-        napi_get_value_uint32(env, info[3], &hash_id) != napi_ok) {
-      return throw_range_error(env, "submit(arena, offset, length, hashId), before close");
+        napi_get_value_uint32(env, info[3], &run_flags) != napi_ok) {
+      return throw_range_error(env, "submit(arena, offset, length, runFlags), before close");
     }
     const Span* const span = arenas_.find(arena);
     if (span == nullptr || !span->holds(offset, length)) return throw_range_error(env, "submit: a batch outside of its arena");
-    const int32_t key_hash = static_cast<int32_t>(hash_id << KEY_HASH_SHIFT) & KEY_HASH_MASK;
-    const int error = thread_->submit({span->data, offset, size_t{offset} + length, key_hash});
+    const int32_t flags = static_cast<int32_t>(run_flags) & (KEY_HASH_MASK | RUN_SCHEMA_IDS);
+    const int error = thread_->submit({span->data, offset, size_t{offset} + length, flags});
     if (error != 0) throw_system_error(env, "pthread_create", error);
     return env.Undefined();
   }

@@ -6,6 +6,8 @@
 namespace millrace {
 
 static constexpr int64_t NO_TIME = std::numeric_limits<int64_t>::max();
+// A zero, and the id in four bytes.
+static constexpr int32_t SCHEMA_PREFIX_BYTES = 5;
 
 // Reads forward over the pieces of a batch, and never past the last. After an overrun, `failed` stays set.
 class Cursor {
@@ -103,6 +105,29 @@ class Cursor {
     return length;
   }
 
+  /** Like `skip_field` for a key or a value, whose schema id it adds to `shared` unless it is null. */
+  int32_t read_schema_id(SharedSchemaId& shared) {
+    const int32_t length = varint();
+    if (length < -1) failed = true;
+    if (length < 0 || failed) return length;
+    uint64_t prefix = 0;
+    int32_t count = 0;
+    for (; count < std::min(length, SCHEMA_PREFIX_BYTES) && has_more(); count++) prefix = (prefix << 8) | *at++;
+    shared.add(count == SCHEMA_PREFIX_BYTES && prefix <= INT32_MAX ? static_cast<int32_t>(prefix) : 0);
+    skip(static_cast<size_t>(length - count));
+    return length;
+  }
+
+  /** Like `skip_field` for a header's name. Returns whether that may be `__key_schema_id` or `__value_schema_id`. */
+  bool skip_header_name() {
+    const int32_t length = varint();
+    if (length < 0) failed = true;
+    if (failed) return false;
+    const bool may_name_schema = (length == 15 || length == 17) && has_more() && *at == '_';
+    skip(static_cast<size_t>(length));
+    return may_name_schema;
+  }
+
  private:
   void set_piece(Piece piece) {
     at = piece_ = piece.data;
@@ -127,12 +152,15 @@ class Cursor {
   uint64_t before_ = 0;
 };
 
-// Skips the headers, which end the record.
-static void skip_headers(Cursor& cursor) {
+// Skips the headers, which end the record. A schema id in a header counts before that of the key or the value.
+static void skip_headers(Cursor& cursor, SeenRecords& seen) {
   const int32_t count = cursor.varint();
   if (count < 0) cursor.failed = true;
   for (int32_t index = 0; index < count && !cursor.failed; index++) {
-    cursor.skip_field(0);
+    if (cursor.skip_header_name()) {
+      seen.key_schema.add(0);
+      seen.value_schema.add(0);
+    }
     cursor.skip_field(-1);
   }
 }
@@ -241,12 +269,14 @@ static int32_t accept_plain_records(Cursor& cursor, uint32_t delta, int32_t coun
 // the batch's last.
 static bool are_valid(Cursor& cursor, const RecordRules& rules, SeenRecords& seen, Deltas& times) {
   const bool hashes_keys = rules.key_hash != KeyHash::NONE;
+  const bool reads_ids = rules.reads_schema_ids;
   int64_t delta_min = 0;
   for (int32_t index = 0; index < rules.count; index++) {
     const int64_t deltas_left = rules.last_offset_delta - delta_min + 1;
     const int32_t count_max = static_cast<int32_t>(std::min<int64_t>(rules.count - index, deltas_left));
-    // The fast path skips the keys, so that the topics which need no hashes do not pay for a test in its loop.
-    const int32_t plain = hashes_keys ? 0 : accept_plain_records(cursor, static_cast<uint32_t>(delta_min), count_max, seen, times);
+    // The fast path skips keys and values, so that the topics which need neither do not pay for a test in its loop.
+    const int32_t plain =
+        hashes_keys || reads_ids ? 0 : accept_plain_records(cursor, static_cast<uint32_t>(delta_min), count_max, seen, times);
     index += plain;
     delta_min += plain;
     if (index == rules.count) break;
@@ -258,9 +288,13 @@ static bool are_valid(Cursor& cursor, const RecordRules& rules, SeenRecords& see
     const int64_t timestamp_delta = cursor.varlong();
     const int32_t delta = cursor.varint();
     if (delta < delta_min || delta > rules.last_offset_delta || (delta > delta_min && !rules.has_gaps)) return false;
-    seen.has_null_key |= (hashes_keys ? cursor.hash_key(rules.key_hash, seen.keys) : cursor.skip_field(-1)) < 0;
-    cursor.skip_field(-1);
-    skip_headers(cursor);
+    const int32_t key_length = hashes_keys ? cursor.hash_key(rules.key_hash, seen.keys)
+                               : reads_ids ? cursor.read_schema_id(seen.key_schema)
+                                           : cursor.skip_field(-1);
+    seen.has_null_key |= key_length < 0;
+    if (reads_ids) cursor.read_schema_id(seen.value_schema);
+    else cursor.skip_field(-1);
+    skip_headers(cursor, seen);
     if (cursor.failed || cursor.position() != end) return false;
     times.add(clamped(timestamp_delta));
     delta_min = int64_t{delta} + 1;

@@ -25,6 +25,21 @@ struct RecordRules {
   size_t bytes_max;
   /** Unless this is NONE, the keys are hashed. */
   KeyHash key_hash;
+  /** The schema ids before keys and values are read. */
+  bool reads_schema_ids;
+};
+
+/** The schema id that all keys, or all values, of a batch begin with. Nulls do not count. */
+class SharedSchemaId {
+ public:
+  /** An id that is not positive stands for a field without one. */
+  void add(int32_t id) { id_ = id > 0 && (id_ == 0 || id_ == id) ? id : MIXED; }
+  /** It is 0 if there is no such id. */
+  int32_t id() const { return id_ == MIXED ? 0 : id_; }
+
+ private:
+  static constexpr int32_t MIXED = -1;
+  int32_t id_ = 0;
 };
 
 struct SeenRecords {
@@ -35,6 +50,8 @@ struct SeenRecords {
   int64_t timestamp_max = NO_TIMESTAMP;
   int64_t timestamp_min = NO_TIMESTAMP;
   KeySpread keys;
+  SharedSchemaId key_schema;
+  SharedSchemaId value_schema;
 };
 
 enum class RecordsVerdict { VALID, INVALID, TOO_LONG };

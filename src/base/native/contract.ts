@@ -308,6 +308,8 @@ export const RUN_DECOMPRESS = 1 << 17
  */
 export const KEY_HASH_SHIFT = 18
 export const KEY_HASH_MASK = 3 << KEY_HASH_SHIFT
+/** Flag of a run: it asks for BATCH_KEY_SCHEMA_ID and BATCH_VALUE_SCHEMA_ID. */
+export const RUN_SCHEMA_IDS = 1 << 20
 /**
  * Words of one row of `runResults`: status, number of valid batches, the first one's row in `batches`, and where
  * validation stopped. That is the arena offset of the invalid or first omitted batch, or the run's end if it is OK.
@@ -339,7 +341,7 @@ export const RUN_TABLE_FULL = 6
 export const RUN_TOO_LONG = 7
 
 /** Words of one row of `batches`. */
-export const BATCH_WORDS = 21
+export const BATCH_WORDS = 23
 export const BATCH_OFFSET = 0 // the arena offset of the batch's first byte
 export const BATCH_LENGTH = 1 // including the 12 bytes that its length field does not count
 export const BATCH_RECORD_COUNT = 2
@@ -364,6 +366,12 @@ export const BATCH_DECOMPRESSED_RECORD_MAX = 18
 /** Both are unsigned, and are those of a `KeySpread`. They are 0 without BATCH_HAS_HASHED_KEY. */
 export const BATCH_KEY_FIRST = 19
 export const BATCH_KEY_STRIDE = 20
+/**
+ * The schema id that all keys, or all values, begin with, apart from nulls. It is 0 if there is none, if a header may
+ * have another, or if the records were not read for it. Hashed keys are not, and the stand-in reads none.
+ */
+export const BATCH_KEY_SCHEMA_ID = 21
+export const BATCH_VALUE_SCHEMA_ID = 22
 
 /** Bit of BATCH_FLAGS: a record has a null key. */
 export const BATCH_HAS_NULL_KEY = 1
@@ -424,7 +432,8 @@ export interface DecompressorTables {
  * Errors:   `submit` throws RangeError for a batch outside of its arena. At most DECOMPRESSOR_SLOTS may be in flight.
  */
 export interface BatchDecompressor {
-  submit(arena: number, offset: number, length: number, hashId: number): void
+  /** Of the flags of a run, the bits of KEY_HASH_MASK and RUN_SCHEMA_IDS count. */
+  submit(arena: number, offset: number, length: number, runFlags: number): void
   /** Waits for the batch in progress, and drops the others. Safe to call twice. */
   close(): void
 }

@@ -70,6 +70,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
       ...[idempotentBatch.readInt32BE(31), idempotentBatch.readInt32BE(27)], // min timestamp
       0, // longest decompressed record
       ...[0, 0], // the keys' hashes, which were not asked for
+      ...[0, 0], // the schema ids, likewise
     ])
     expect(statusOf(plainBatch)).toBe(RUN_OK)
   })

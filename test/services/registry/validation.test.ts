@@ -4,6 +4,7 @@ import { compressedBatch } from '../../../src/base/compression/record-batches.ts
 import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { batchOf, produceBatch, produceRecords, type RecordToProduce } from '../../../src/client/records.ts'
 import { connect, createTopics, withClient } from '../../kit/admin.ts'
+import { Random } from '../../kit/random.ts'
 import { withSchemaId } from './codec.ts'
 import { millracePackage, numbered, Rest } from './rest.ts'
 
@@ -59,6 +60,34 @@ test('pipelined batches of many partitions keep their order', async () => {
     Array.from({ length: 600 }, (_, i) => produceRecords(client, 'orders', 10 + (i % 30), [{ value: framed(own.id) }])),
   )
   expect(offsets).toEqual(offsets.map((_, i) => Math.floor(i / 30)))
+})
+
+test.each([0, 3])('with codec %i, batches of a known id keep their place among others', async (codec) => {
+  const { guid } = own
+  const headers = [{ key: '__value_schema_id', value: Buffer.from(`01${guid.replaceAll('-', '')}`, 'hex') }]
+  const kinds: RecordToProduce[][] = [
+    [{ value: framed(own.id) }],
+    // The add-on decompresses this on a thread of its own.
+    Array(3000).fill({ value: framed(own.id) }),
+    [{ value: 'bare', headers }],
+    [{ value: framed(own.id) }, { value: framed(foreign.id) }],
+  ]
+  const random = new Random(codec + 1)
+  const sent = Array.from({ length: 200 }, () => random.oneOf(kinds))
+  const offsets = await Promise.all(
+    sent.map((records) =>
+      produceBatch(client, 'orders', 6 + codec, compressedBatch(batchOf(records), codec, crc32c)).catch(
+        () => 'refused',
+      ),
+    ),
+  )
+  let end = 0
+  const expected = sent.map((records) => {
+    if (records === kinds[3]) return 'refused'
+    end += records.length
+    return end - records.length
+  })
+  expect(offsets).toEqual(expected)
 })
 
 test('a broker without a registry refuses, and does not ignore the config', async () => {

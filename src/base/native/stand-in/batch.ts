@@ -17,6 +17,7 @@ import {
   BATCH_HAS_NULL_KEY,
   BATCH_IS_UNCHECKED,
   BATCH_KEY_FIRST,
+  BATCH_KEY_SCHEMA_ID,
   BATCH_KEY_STRIDE,
   BATCH_LAST_OFFSET_DELTA,
   BATCH_LEADER_EPOCH,
@@ -27,6 +28,7 @@ import {
   BATCH_PRODUCER_EPOCH,
   BATCH_PRODUCER_ID,
   BATCH_RECORD_COUNT,
+  BATCH_VALUE_SCHEMA_ID,
   BATCH_WORDS,
   type BatchValidator,
   KEY_HASH_MASK,
@@ -217,6 +219,8 @@ class ArenaView {
       (this.#keys.hasKey ? BATCH_HAS_HASHED_KEY : 0)
     batches[row + BATCH_KEY_FIRST] = this.#keys.first
     batches[row + BATCH_KEY_STRIDE] = this.#keys.stride
+    batches[row + BATCH_KEY_SCHEMA_ID] = 0
+    batches[row + BATCH_VALUE_SCHEMA_ID] = 0
     this.#copy64(batch, batches, row + BATCH_BASE_OFFSET)
     return RUN_OK
   }

@@ -23,7 +23,6 @@ import {
   BATCH_IS_UNCHECKED,
   BATCH_WORDS,
   type BatchValidator,
-  KEY_HASH_SHIFT,
   RUN_BAD_CRC,
   RUN_BAD_MAGIC,
   RUN_CORRUPT,
@@ -58,7 +57,7 @@ import { Acknowledgements } from './acknowledgements.ts'
 import { Append } from './append.ts'
 import { stampOffset, stampTimestamp } from './batch-stamps.ts'
 import { CommitTimeouts } from './commit-timeouts.ts'
-import type { Decompressions } from './decompressions.ts'
+import { type Decompressions, summaryFlagsOf } from './decompressions.ts'
 import type { Recompressions } from './recompressions.ts'
 import { checkSegmentCount } from './segment-count.ts'
 import { checkSiteSequence, mayComeFromOtherSite } from './site-sequences.ts'
@@ -286,12 +285,12 @@ export class Appends {
     const { codec, checksRecords, schemaParts } = log.config
     const isUnvalidated = checksRecords && (flags & BATCH_IS_UNCHECKED) !== 0
     const needsOtherCodec = codec !== null && codec !== (attributes & COMPRESSION_MASK)
-    const needsJob =
-      needsOtherCodec || (schemaParts !== null && !append.isInternal && !recompressions.hasKnownSchemas(batch))
-    if (!append.isValidated && (decompressions.has(log) || (isUnvalidated && !needsJob)) && decompressions.add(append))
-      return true
-    if (!isUnvalidated && !needsJob && !recompressions.has(log)) return false
-    recompressions.add(append, isUnvalidated || needsJob)
+    const mayDecompress = decompressions.has(log) || (isUnvalidated && !needsOtherCodec)
+    if (!append.isValidated && mayDecompress && decompressions.add(append)) return true
+    const hasUnknownSchema = schemaParts !== null && !append.isInternal && !recompressions.hasKnownSchemas(batch)
+    const needsJob = isUnvalidated || needsOtherCodec || hasUnknownSchema
+    if (!needsJob && !recompressions.has(log)) return false
+    recompressions.add(append, needsJob)
     return true
   }
 
@@ -508,6 +507,5 @@ function accept(log: PartitionLog, batch: OfferedBatch): number {
 
 function runFlagsOf({ isInternal, isRecompressed, log }: Append): number {
   if (isInternal) return RUN_FROM_LOG
-  const { checksRecords, keyHashId } = log!.config
-  return (checksRecords && !isRecompressed ? RUN_DECOMPRESS : 0) | (keyHashId << KEY_HASH_SHIFT)
+  return (log!.config.checksRecords && !isRecompressed ? RUN_DECOMPRESS : 0) | summaryFlagsOf(log!)
 }

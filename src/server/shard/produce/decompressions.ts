@@ -16,8 +16,10 @@ import {
   DECOMPRESSOR_SLOTS,
   DECOMPRESSOR_THREAD_ID,
   DECOMPRESSOR_WORDS,
+  KEY_HASH_SHIFT,
   type Native,
   RUN_RESULT_WORDS,
+  RUN_SCHEMA_IDS,
 } from '../../../base/native/contract.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { Append } from './append.ts'
@@ -102,7 +104,7 @@ export class Decompressions {
 
   #submit(append: Append): void {
     this.#inFlight.push(append)
-    this.#decompressor!.submit(append.arena, append.offset, append.length, append.log!.config.keyHashId)
+    this.#decompressor!.submit(append.arena, append.offset, append.length, summaryFlagsOf(append.log!))
   }
 
   #createDecompressor(): BatchDecompressor | null {
@@ -116,4 +118,9 @@ export class Decompressions {
 
 function sharedWords(count: number): Int32Array {
   return new Int32Array(new SharedArrayBuffer(count * Int32Array.BYTES_PER_ELEMENT))
+}
+
+/** Returns the flags of a run that ask the add-on for what the log's topic needs to know of the records. */
+export function summaryFlagsOf({ config }: PartitionLog): number {
+  return (config.keyHashId << KEY_HASH_SHIFT) | (config.schemaParts === null ? 0 : RUN_SCHEMA_IDS)
 }

@@ -13,8 +13,6 @@ import { Pieces } from '../../../base/memory/pieces.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { hashOfId, NO_HASH_ID } from '../../../base/model/key-hashes.ts'
-import { BATCH_IS_UNCHECKED } from '../../../base/native/contract.ts'
-import { COMPRESSION_MASK } from '../../../base/wire/record-batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { Append } from './append.ts'
 import type { Recompressed, RecompressionJob, RecompressionRules } from './recompress.ts'
@@ -80,13 +78,14 @@ export class Recompressions {
     return this.#done.length > 0 ? this.nowMs : Number.POSITIVE_INFINITY
   }
 
-  /** The batch's topic has schema validation. What the add-on has not decompressed on this thread is not read here. */
-  hasKnownSchemas({ append, flags, attributes }: ValidatedBatch): boolean {
-    if ((flags & BATCH_IS_UNCHECKED) !== 0 || append.isValidated) return false
-    const { identity, config } = append.log!
-    const bytes = this.#options.arenas[append.arena]!.bytes.subarray(append.offset, append.offset + append.length)
-    const isCompressed = (attributes & COMPRESSION_MASK) !== Codec.None
-    return this.#options.schemas.isKnownToPass(identity.topic, config.schemaParts!, bytes, isCompressed, this.nowMs)
+  /** The batch's topic has schema validation. False only means that a job must decide. */
+  hasKnownSchemas(batch: ValidatedBatch): boolean {
+    const { identity, config } = batch.append.log!
+    const { schemas } = this.#options
+    return config.schemaParts!.every((part) => {
+      const id = batch.sharedSchemaId(part)
+      return id !== 0 && schemas.areKnown(`${identity.topic}-${part}`, [id], this.nowMs)
+    })
   }
 
   /** The append must have its log, and its batch header must have been validated. */

@@ -1,7 +1,7 @@
 // Finds the schema ids in a batch of a topic with `confluent.key.schema.validation` or
 // `confluent.value.schema.validation`.
 //
-// Thread: a shard or a background thread. Stateless.
+// Thread: usually a background thread. Stateless.
 import { bufferOf, viewOf } from '../../../base/lib/view-of.ts'
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import { type RecordPart, SCHEMA_ID_HEADERS, type SchemaId, schemaIdAt } from '../../../base/wire/schema-id.ts'

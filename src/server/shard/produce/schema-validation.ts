@@ -1,15 +1,12 @@
 // Asks the node's schema registry whether the ids of batches are registered under their topic's subjects, and remembers
-// those that are. A batch whose ids are all remembered waits neither for the registry nor for another thread.
+// those that are. A batch whose records share a remembered id waits neither for the registry nor for another thread.
 //
 // Owner: the shard. Only topics with schema validation come here.
 
-import { decompressedBatch } from '../../../base/compression/record-batches.ts'
-import { LIMITS } from '../../../base/config/limits.ts'
 import { NO_SCHEMA_REGISTRY, RECORDS_WITH_UNKNOWN_SCHEMA } from '../../../base/model/append-results.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import type { RecordPart, SchemaId } from '../../../base/wire/schema-id.ts'
+import type { SchemaId } from '../../../base/wire/schema-id.ts'
 import type { Recompressed } from './recompress.ts'
-import { schemaIdsOf } from './schema-ids.ts'
 
 /** A deleted version passes for this long. An id that is in use is asked for again after half of it. */
 const KNOWN_MS = 1000
@@ -30,16 +27,6 @@ export class SchemaValidation {
     this.#areRegistered = areRegistered
   }
 
-  /** The add-on has validated the batch's records. False only means that `validate` must decide. */
-  isKnownToPass(topic: string, parts: readonly RecordPart[], batch: Uint8Array, isCompressed: boolean, nowMs: number) {
-    const records = isCompressed ? decompressedOrNull(batch) : batch
-    if (records === null || this.#areRegistered === undefined) return false
-    return parts.every((part) => {
-      const ids = schemaIdsOf(records, part)
-      return ids !== null && this.#areKnown(`${topic}-${part}`, ids, nowMs)
-    })
-  }
-
   /** Replaces the result of each batch that must be rejected by its error. */
   validate(topic: string, results: readonly Recompressed[], nowMs: number): Promise<Recompressed[]> {
     return Promise.all(results.map((result) => this.#validate(topic, result, nowMs)))
@@ -51,13 +38,14 @@ export class SchemaValidation {
     for (const { part, ids } of result.schemaIds ?? []) {
       if (ids === null) return RECORDS_WITH_UNKNOWN_SCHEMA
       const subject = `${topic}-${part}`
-      const verdict = this.#areKnown(subject, ids, nowMs) || (await this.#ask(subject, ids, nowMs))
+      const verdict = this.areKnown(subject, ids, nowMs) || (await this.#ask(subject, ids, nowMs))
       if (verdict !== true) return verdict === null ? ErrorCode.RequestTimedOut : RECORDS_WITH_UNKNOWN_SCHEMA
     }
     return result
   }
 
-  #areKnown(subject: string, ids: readonly SchemaId[], nowMs: number): boolean {
+  /** Returns whether the registry has affirmed each id lately. */
+  areKnown(subject: string, ids: readonly SchemaId[], nowMs: number): boolean {
     let oldestMs = nowMs
     for (const id of ids)
       oldestMs = Math.min(oldestMs, this.#affirmedMs.get(`${subject} ${id}`) ?? Number.NEGATIVE_INFINITY)
@@ -83,14 +71,5 @@ export class SchemaValidation {
     if (nowMs < this.#sweepAtMs) return
     this.#sweepAtMs = nowMs + KNOWN_MS
     for (const [key, affirmedMs] of this.#affirmedMs) if (nowMs - affirmedMs >= KNOWN_MS) this.#affirmedMs.delete(key)
-  }
-}
-
-/** The background thread reports whatever fails here. */
-function decompressedOrNull(batch: Uint8Array): Uint8Array | null {
-  try {
-    return decompressedBatch(batch, LIMITS.decompressedInlineBytesMax)
-  } catch {
-    return null
   }
 }

@@ -15,6 +15,7 @@ import {
   BATCH_HAS_LATER_RECORD,
   BATCH_HAS_NULL_KEY,
   BATCH_KEY_FIRST,
+  BATCH_KEY_SCHEMA_ID,
   BATCH_KEY_STRIDE,
   BATCH_LENGTH,
   BATCH_MAX_TIMESTAMP,
@@ -23,10 +24,12 @@ import {
   BATCH_PRODUCER_EPOCH,
   BATCH_PRODUCER_ID,
   BATCH_RECORD_COUNT,
+  BATCH_VALUE_SCHEMA_ID,
   KEY_HASH_MASK,
   KEY_HASH_SHIFT,
 } from '../../../base/native/contract.ts'
 import { NO_TIMESTAMP, TRANSACTIONAL } from '../../../base/wire/record-batch.ts'
+import type { RecordPart } from '../../../base/wire/schema-id.ts'
 import type { OfferedBatch, PostponedBatch } from '../../../storage/log/log-policy.ts'
 import type { Append } from './append.ts'
 import type { DecompressedBatch } from './recompress.ts'
@@ -135,6 +138,11 @@ export class ValidatedBatch implements OfferedBatch {
     const first = this.#rows[this.#at + BATCH_KEY_FIRST]! >>> 0
     const stride = this.#rows[this.#at + BATCH_KEY_STRIDE]! >>> 0
     return first % partitionCount === partition && stride % partitionCount === 0
+  }
+
+  /** Returns the id that all keys or all values begin with, or 0 if the add-on has found no such id. */
+  sharedSchemaId(part: RecordPart): number {
+    return this.#rows[this.#at + (part === 'key' ? BATCH_KEY_SCHEMA_ID : BATCH_VALUE_SCHEMA_ID)]!
   }
 
   bytes(): Uint8Array {

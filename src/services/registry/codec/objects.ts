@@ -26,11 +26,11 @@ export interface WrittenField {
   readonly writeAbsent?: ((output: Output) => Mismatch | undefined) | undefined
 }
 
-/** Returns the function whose source this is. The code sees each of `parts` by its name. */
+/** Runs the source, which returns a function. It sees each of `parts` by its name. */
 export function compiled<Made>(source: string, parts: Readonly<Record<string, unknown>>): Made {
   step(COMPILING_STEPS + (source.length >> 2))
   const constants = Object.keys(parts).map((name) => `const ${name} = parts.${name};`)
-  return new Function('parts', `'use strict'; ${constants.join('')} return ${source}`)(parts)
+  return new Function('parts', `'use strict'; ${constants.join('')} ${source}`)(parts)
 }
 
 /** Returns the key of an object literal. Only a computed `__proto__` makes a property. */
@@ -48,7 +48,7 @@ export function objectReader(fields: readonly { readonly name: string; readonly 
   const members = fields.map(({ name }, i) => `${keyInCode(name)}: read${i}(input)`)
   const readers = fields.map(({ read }) => read)
   return compiled(
-    `(input) => { input.enter(${room}); const object = { ${members.join()} }; input.depth--; return object }`,
+    `return (input) => { input.enter(${room}); const object = { ${members.join()} }; input.depth--; return object }`,
     numbered('read', readers),
   )
 }
@@ -66,7 +66,7 @@ export function objectWriter(
       mismatch = value === undefined ? ${writeAbsent ? `absent${i}(output)` : 'undefined'} : write${i}(value, output)
       if (mismatch !== undefined) return mismatch.within(${JSON.stringify(name)})`
   })
-  const source = `(object, output) => {
+  const source = `return (object, output) => {
     if (object?.constructor !== Object && !isObject(object)) return mustBe(wanted, object)
     step(${1 + fields.length})
     let value, mismatch = checkKeys(object)

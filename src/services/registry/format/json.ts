@@ -17,7 +17,7 @@ const EXCERPT_LENGTH = 80
 const LONG_NUMBERS = new RegExp(String.raw`${'[\\d.]'.repeat(16)}(?<=(?:^|[:,[\s])-?[\d.]{16})[\d.]*`, 'g')
 const EXPONENT = /\d[eE][\d+-](?<=(?:^|[:,[\s])-?[\d.]{1,40}[eE].)/
 /** A blank outside a string is beside one of these characters, or at an end of the text. */
-const BLANK = /\s[,:\]}]|[,:[{]\s|^\s|\s$/
+const BLANK = /[ \t\n\r](?:(?<=^.|[,:[{].)|[,:\]}]|$)/s
 const STRING_OR_BLANKS = new RegExp(`(${STRING.source})|\\s+`, 'g')
 
 /** A number of JSON as it was written. */

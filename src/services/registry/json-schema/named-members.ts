@@ -27,7 +27,7 @@ export function membersChecker(members: readonly NamedMember[]): CheckMembers {
       if (mismatch !== undefined) return mismatch.within(${JSON.stringify(name)})
     }`,
   )
-  const source = `(object, levels) => {
+  const source = `return (object, levels) => {
     let mismatch, count = 0
     ${loads.join('\n')}
     for (const _ in object) count--

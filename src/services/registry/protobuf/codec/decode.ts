@@ -42,7 +42,7 @@ export class MessageReaders {
     const roomOfField = ({ name, shape }: Field) =>
       roomOf(name, this.#form) + (shape === 'list' || shape === 'map' ? CONTAINER_ROOM : 0)
     // V8 gives the objects of a constructor room for all the properties that it may set.
-    const source = `function (input) {
+    const source = `function Message(input) {
       input.enter(${fields.reduce((sum, field) => sum + roomOfField(field), CONTAINER_ROOM)})
       let ${[...variables].join()}
       while (input.at < input.end) {
@@ -52,18 +52,14 @@ export class MessageReaders {
       }
       ${code.map(({ atEnd }) => atEnd).join('\n')}
       input.depth--
-    }`
+    }
+    Message.prototype = Object.prototype
+    return (input) => new Message(input)`
     const readers = fields.map((field) => this.#fieldReader(field))
     const zeros = fields.map(({ shape, element }) => (shape === 'implicit' ? this.#zeroOf(element) : undefined))
     const lacks = (name: string) => invalid(`${type.typeName} lacks its required field ${name}`)
     const helpers = { readTag, skipField, addPiece, readPieces, setOwn, lacks }
-    const Message = compiled<{ new (input: Input): object; prototype: object }>(source, {
-      ...helpers,
-      ...numbered('read', readers),
-      ...numbered('zero', zeros),
-    })
-    Message.prototype = Object.prototype
-    return (input) => new Message(input)
+    return compiled(source, { ...helpers, ...numbered('read', readers), ...numbered('zero', zeros) })
   }
 
   #fieldReader({ shape, element, key }: Field): Read | Add {
