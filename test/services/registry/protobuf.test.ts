@@ -75,6 +75,7 @@ test.each([
   ['/* '.repeat(300_000), 'is not closed'],
   ['message M {', 'found the end'],
   ['message M {'.repeat(5000), 'nested deeper'],
+  ['enum E { A = 0; } message M {} extend E { optional int32 a = 1; }', 'it cannot be loaded'],
   ['nonsense', 'neither a .proto file'],
 ])('an invalid schema is refused with its cause (%#)', (text, cause) =>
   expect(() => parse('PROTOBUF', text)).toThrow(cause),
@@ -217,4 +218,9 @@ test('a Timestamp on 30 February is refused with the cause', () => {
   expect(schema.encodeValue(leapDay)).toEqual(schema.encode(JSON.stringify(leapDay)))
   expect(() => schema.encode(JSON.stringify(noDay))).toThrow('must be a time that exists')
   expect(() => schema.encodeValue(noDay)).toThrow('must be a time that exists')
+})
+
+test("a message with a well-known name and other fields is not taken for Google's", () => {
+  const schema = parse('PROTOBUF', 'syntax = "proto3"; package google.protobuf; message FieldMask { int32 paths = 1; }')
+  expect(schema.decode(schema.encode('{"paths":7}'))).toBe('{"paths":7}')
 })

@@ -58,6 +58,8 @@ export class ProtobufSchema implements Schema, Codecs {
       for (const { name, where } of linked.unknownTypes)
         invalid(`${where} has the unknown type ${name}: define it, or name its file in "references"`)
       checkFile(file)
+      // No record could be read or written by a file that cannot be loaded.
+      linked.registry()
     }
     this.#linked = linked
     this.#records = once(() => withinSteps(() => new ProtobufRecords(file, linked.registry(), impliedEntries)))

@@ -59,6 +59,10 @@ export function hasNull(element: Element): boolean {
   return element.kind !== 'scalar' && /^google\.protobuf\.(Null)?Value$/.test(element.type.typeName)
 }
 
+export function scalarNameOf(scalar: ScalarType): ScalarName {
+  return protobuf().ScalarType[scalar].toLowerCase() as ScalarName
+}
+
 function fieldOf(field: DescField | DescExtension): Field {
   const isExtension = field.kind === 'extension'
   const name = isExtension ? `[${field.typeName}]` : field.name
@@ -85,7 +89,7 @@ function elementOf(field: DescField | DescExtension): Element {
 }
 
 function scalarOf(scalar: ScalarType, checksUtf8: boolean): Element {
-  const name = protobuf().ScalarType[scalar].toLowerCase() as ScalarName
+  const name = scalarNameOf(scalar)
   return { kind: 'scalar', name, checksUtf8, wire: wireOf(name) }
 }
 

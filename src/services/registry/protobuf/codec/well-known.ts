@@ -2,7 +2,7 @@
 //
 // Not every valid message has such a form. A Timestamp, a Duration or a FieldMask without one keeps its fields, and an
 // Any of an unknown type has its bytes as "@value". The writers take those back.
-import type { DescMessage, Registry } from '@bufbuild/protobuf'
+import type { DescField, DescMessage, Registry } from '@bufbuild/protobuf'
 import type { Input, Read } from '../../codec/input.ts'
 import { hasNoField, Mismatch, mustBe, type Write } from '../../codec/mismatch.ts'
 import { bytesOf, type Output } from '../../codec/output.ts'
@@ -10,11 +10,12 @@ import { isAbsent, plainOf } from '../../codec/plain.ts'
 import { timeOf, timeText } from '../../codec/times.ts'
 import { excerpt, isObject, type JsonObject } from '../../format/json.ts'
 import { SchemaError } from '../../format/schema.ts'
+import { scalarNameOf } from './fields.ts'
 import { readPart } from './wire.ts'
 
 /** The conversions between a form and the object that any other message would be. */
 interface JsonForm {
-  /** A schema may define another message of the same name. */
+  /** The types and names of its fields, since a schema may define another message of the same name. */
   readonly fields: string
   show(message: JsonObject): unknown
   take(value: unknown): unknown | Mismatch
@@ -26,7 +27,7 @@ const NANOS_MAX = 999_999_999
 const SECONDS = { least: -62_135_596_800, max: 253_402_300_799, durationMax: 315_576_000_000 }
 
 const TIMESTAMP: JsonForm = {
-  fields: 'seconds,nanos',
+  fields: 'int64 seconds, int32 nanos',
   show(message) {
     const seconds = Number(message.seconds)
     const nanos = Number(message.nanos)
@@ -43,7 +44,7 @@ const TIMESTAMP: JsonForm = {
 }
 
 const DURATION: JsonForm = {
-  fields: 'seconds,nanos',
+  fields: 'int64 seconds, int32 nanos',
   show(message) {
     const seconds = Number(message.seconds)
     const nanos = Number(message.nanos)
@@ -62,7 +63,7 @@ const DURATION: JsonForm = {
 }
 
 const FIELD_MASK: JsonForm = {
-  fields: 'paths',
+  fields: 'list string paths',
   show(message) {
     const paths = message.paths as string[]
     if (paths.some((path) => /^$|[A-Z,]|_(?![a-z])/.test(path))) return message
@@ -76,7 +77,8 @@ const FIELD_MASK: JsonForm = {
 }
 
 const VALUE: JsonForm = {
-  fields: 'null_value,number_value,string_value,bool_value,struct_value,list_value',
+  fields:
+    'enum null_value, double number_value, string string_value, bool bool_value, message struct_value, message list_value',
   show: (message) => message.string_value ?? Object.values(message)[0] ?? null,
   take(value) {
     if (value === null) return { null_value: null }
@@ -91,9 +93,9 @@ const VALUE: JsonForm = {
 }
 
 /** The form is that of the message's only field. Null would leave that out. */
-function ofOnly(field: string, wanted: string): JsonForm {
+function ofOnly(type: string, field: string, wanted: string): JsonForm {
   return {
-    fields: field,
+    fields: `${type} ${field}`,
     show: (message) => message[field],
     take: (value) => (value === null ? mustBe(wanted, value) : { [field]: value }),
   }
@@ -106,9 +108,9 @@ const FORMS: ReadonlyMap<string, JsonForm> = new Map([
   ['Duration', DURATION],
   ['FieldMask', FIELD_MASK],
   ['Value', VALUE],
-  ['Struct', ofOnly('fields', 'an object')],
-  ['ListValue', ofOnly('values', 'a list')],
-  ...WRAPPED.map((name) => [`${name}Value`, ofOnly('value', name.toLowerCase())] as const),
+  ['Struct', ofOnly('map', 'fields', 'an object')],
+  ['ListValue', ofOnly('list', 'values', 'a list')],
+  ...WRAPPED.map((name) => [`${name}Value`, ofOnly(name.toLowerCase(), 'value', name.toLowerCase())] as const),
 ])
 
 /** `readFields` reads the message as any other. */
@@ -192,7 +194,7 @@ function formOf(type: DescMessage): JsonForm | undefined {
 }
 
 function isAny(type: DescMessage): boolean {
-  return type.typeName === `${PACKAGE}Any` && hasFields(type, 'type_url,value')
+  return type.typeName === `${PACKAGE}Any` && hasFields(type, 'string type_url, bytes value')
 }
 
 /** An Any has the form of such a message as its "value". */
@@ -200,8 +202,12 @@ function hasForm(type: DescMessage): boolean {
   return isAny(type) || formOf(type) !== undefined
 }
 
-function hasFields({ fields }: DescMessage, names: string): boolean {
-  return fields.map(({ name }) => name).join() === names
+function hasFields({ fields }: DescMessage, wanted: string): boolean {
+  const typeOf = ({ fieldKind, scalar }: DescField) => {
+    const name = scalar === undefined ? '' : scalarNameOf(scalar)
+    return fieldKind === 'scalar' ? name : `${fieldKind} ${name}`.trim()
+  }
+  return fields.map((field) => `${typeOf(field)} ${field.name}`).join(', ') === wanted
 }
 
 function isTimestamp(seconds: number): boolean {
