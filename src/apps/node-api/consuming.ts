@@ -1,6 +1,5 @@
 // `consume` and `consumeBatches`: their options, and how each calls a program's handler.
 
-import { isPromise } from 'node:util/types'
 import { checkChoice, checkWholeNumber } from '../../base/config/options.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import type { Attempt } from '../../client/consumer/handler-failures.ts'
@@ -77,7 +76,7 @@ export function consume(context: ConsumerContext, options: ConsumeOptions, given
       ? (attempt) => run(attempt, attempt.task.records[attempt.task.index]!)
       : (attempt) => {
           const record = decoded(decode, attempt, attempt.task.index)
-          return isPromise(record) ? record.then((each) => run(attempt, each)) : run(attempt, record)
+          return 'then' in record ? record.then((each) => run(attempt, each)) : run(attempt, record)
         }
   return joinGroup(context, settings, options, { order, handle, spareSignals: spareSignalsFor(handler) })
 }
@@ -168,7 +167,7 @@ async function decodedPart(decode: Decode, attempt: Attempt<Delivered>, end: num
   try {
     for (let index = attempt.task.index; index < end; index++) {
       const record = decoded(decode, attempt, index)
-      records.push(isPromise(record) ? await record : record)
+      records.push('then' in record ? await record : record)
     }
   } catch (error) {
     if (records.length === 0) throw error

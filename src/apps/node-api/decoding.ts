@@ -33,10 +33,7 @@ export function decodingBySchema(schemas: Schemas): Decode {
     // The process forbids generated code, which is not the record's fault.
     throw (error as Error).name === 'EvalError' ? outageOf('compiling the schema', error) : error
   }
-  return (topic, record) => {
-    const value = schemas.decode(topic, record)
-    return isPromise(value) ? value.catch(rethrow) : value
-  }
+  return (topic, record) => schemas.decode(topic, record, rethrow)
 }
 
 /**

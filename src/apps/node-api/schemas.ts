@@ -1,6 +1,5 @@
 // Encodes and decodes values by the schemas of a registry. The formats are loaded when the first is needed.
 
-import { isPromise } from 'node:util/types'
 import { checkOptions } from '../../base/config/options.ts'
 import type { SchemaId } from '../../base/wire/schema-id.ts'
 import { RegistryUnavailableError, SchemaError, UndecodableError } from '../../client/log/errors.ts'
@@ -68,23 +67,24 @@ export class Schemas {
     }
   }
 
-  /** Returns the value, or a promise of it while the formats or its schema have to be loaded. */
-  decode(topic: string, record: LogRecord): unknown {
+  /** Returns the value, or a promise of it while its schema has to be loaded. `onRejected` gets that one's failure. */
+  decode(topic: string, record: LogRecord, onRejected?: (error: unknown) => never): unknown {
     if (record.value === null) return null
     const decode = this.#decoders.get(topic)
-    if (decode === undefined) {
-      return this.#load().then((codecs) => {
-        this.#decoders.set(topic, codecs.decoder(topic, 'value', 'value'))
-        return this.decode(topic, record)
-      })
-    }
-    const decoded = decode(record)
-    return isPromise(decoded) ? decoded.then((each) => valueIn(each, topic, record)) : valueIn(decoded, topic, record)
+    const decoded = decode === undefined ? this.#decodeFirst(topic, record) : decode(record)
+    if (decoded === null || !('then' in decoded)) return valueIn(decoded, topic, record)
+    return decoded.then((each) => valueIn(each, topic, record), onRejected)
   }
 
   /** See `RecordCodecs.valueDecoder`. */
   async decoderOf(topic: string, id: SchemaId): Promise<((payload: Buffer) => unknown) | string> {
     return (await this.#load()).valueDecoder(topic, id)
+  }
+
+  async #decodeFirst(topic: string, record: LogRecord): Promise<Decoded<unknown> | null> {
+    const decode = (await this.#load()).decoder(topic, 'value', 'value')
+    this.#decoders.set(topic, decode)
+    return decode(record)
   }
 
   #load(): Promise<RecordCodecs> {

@@ -29,14 +29,17 @@ export type Decoded<Value = string> = { readonly id: SchemaId } & (
   | { readonly problem: string }
 )
 
-/** It returns null for a part without a schema id. It returns a promise only while it has to fetch the schema. */
+/**
+ * It returns null for a part without a schema id. It returns a promise only while it has to fetch the schema. Asking
+ * the result for `then` tells that, in a fraction of the time of `isPromise`.
+ */
 export type DecodePart<Value = string> = (record: WithHeaders) => Decoded<Value> | null | Promise<Decoded<Value>>
 
 const KEPT_WEIGHT_MAX = 2_000_000
 /** A record may take this many more steps for each of its bytes. */
 const STEPS_PER_BYTE = 50
 /** The size of a program's value is not known beforehand, so it gets the steps of a long record. */
-const STEPS_OF_A_VALUE = STEPS_PER_BYTE * (8 << 20)
+const STEPS_OF_A_VALUE = STEPS_PER_BYTE * (2 << 20)
 
 export class RecordCodecs {
   readonly #get: GetSchema

@@ -140,7 +140,7 @@ test("generated patterns match what JavaScript's own engine matches", () => {
 test('a pattern that no value could be checked against is refused with its schema', () => {
   expect(() => parse('JSON', open({ a: { pattern: 'a++' } }))).toThrow('the pattern "a++" cannot be used')
   expect(() => parse('JSON', { patternProperties: { '(': true } })).toThrow('the pattern "(" cannot be used')
-  expect(matcherOf('(?i)^kettle$')('KeTTle')).toBe(true)
+  expect(matcherOf('(?i)\\Akettle\\z')('KeTTle')).toBe(true)
 })
 
 test('a value for a meta-schema is an object or a boolean', () => {

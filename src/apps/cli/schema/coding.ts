@@ -1,7 +1,6 @@
 // Decodes the records of `consume`, and encodes those of `produce`, by their schemas.
 
 import { isUtf8 } from 'node:buffer'
-import { isPromise } from 'node:util/types'
 import type { RecordPart } from '../../../base/wire/schema-id.ts'
 import type { FetchedRecord } from '../../../client/records.ts'
 import type { Decoded, GetSchema, RecordCodecs } from '../../../services/registry/record-codecs.ts'
@@ -56,9 +55,9 @@ export async function decoderOf(
     let heldBytes = 0
     for (const record of records) {
       const ofKey = decodeKey(record)
-      const key = textOf(isPromise(ofKey) ? await ofKey : ofKey, record, 'key')
+      const key = textOf(ofKey !== null && 'then' in ofKey ? await ofKey : ofKey, record, 'key')
       const ofValue = decodeValue(record)
-      const value = textOf(isPromise(ofValue) ? await ofValue : ofValue, record, 'value')
+      const value = textOf(ofValue !== null && 'then' in ofValue ? await ofValue : ofValue, record, 'value')
       held.push({ ...record, key, value })
       heldBytes += (key?.length ?? 0) + (value?.length ?? 0)
       if (heldBytes < HELD_BYTES_MAX) continue

@@ -1,6 +1,5 @@
 // Reads a partition one small fetch at a time, and copies only the records that are wanted out of their batches.
 
-import { isPromise } from 'node:util/types'
 import { decompressedBatch } from '../../../base/compression/record-batches.ts'
 import { freeIfAlone, freeNow } from '../../../base/lib/free-now.ts'
 import { FRAME_SIZE_BYTES } from '../../../base/model/protocol-values.ts'
@@ -132,9 +131,9 @@ export class PartitionReader {
         return offset
       }
       const ofKey = decoders.key(record)
-      const key = isPromise(ofKey) ? await ofKey : ofKey
+      const key = ofKey !== null && 'then' in ofKey ? await ofKey : ofKey
       const ofValue = decoders.value(record)
-      const value = isPromise(ofValue) ? await ofValue : ofValue
+      const value = ofValue !== null && 'then' in ofValue ? await ofValue : ofValue
       if (!this.#visitDecoded(Object.assign(record, { decoded: { key, value } }), visit)) return offset
     }
     return null

@@ -1,6 +1,6 @@
 // Chooses the branch of a union for a value: the first that holds it exactly and as its own kind, and otherwise the one
 // that strains it least. Pure.
-import { type Mismatch, mustBe, type Write } from '../codec/mismatch.ts'
+import { Mismatch, mustBe, type Write } from '../codec/mismatch.ts'
 import type { Output } from '../codec/output.ts'
 import { isAbsent, plainOf } from '../codec/plain.ts'
 import { isObject, type JsonObject } from '../format/json.ts'
@@ -14,6 +14,11 @@ export const Strain = { OtherKind: 1, TextAsTime: 2, Rounded: 2 ** 20 } as const
 interface Branch {
   readonly index: number
   readonly write: Write
+}
+
+interface Written {
+  readonly bytes: Uint8Array
+  readonly strain: number
 }
 
 export function unionWriter(union: Union, writerOf: (branch: Type) => Write, takesWrapped: boolean): Write {
@@ -42,7 +47,7 @@ export function unionWriter(union: Union, writerOf: (branch: Type) => Write, tak
     const named = name === null ? undefined : byName.get(name)
     const ofNamed = named === undefined ? null : tryBranch(named, plainOf(value[name!]), output)
     if (ofNamed === undefined) return undefined
-    const mismatch = isOptional ? ofPlain : writeBest(forObjects, value, output)
+    const mismatch = isOptional ? ofPlain : writeBestOnce(forObjects, value, output)
     return mismatch === undefined ? undefined : mismatchOf(value, ofNamed ?? mismatch)
   }
 }
@@ -60,13 +65,31 @@ function tryBranch({ index, write }: Branch, value: unknown, output: Output): Mi
   return mismatch
 }
 
+/** Works like `writeBest`, and does not repeat its work when a union around this one tries its next branch. */
+function writeBestOnce(branches: readonly Branch[], value: object, output: Output): Mismatch | undefined | null {
+  const results = branches.length < 2 ? null : output.retries.of(value)
+  if (results === null) return writeBest(branches, value, output)
+  const known = results.get(branches) as Written | Mismatch | undefined
+  if (known instanceof Mismatch) return known.copy()
+  if (known !== undefined) {
+    step(known.bytes.length >> 4)
+    output.strain += known.strain
+    return void output.bytes(known.bytes)
+  }
+  const { length, strain } = output
+  const mismatch = writeBest(branches, value, output)
+  step((output.length - length) >> 4)
+  results.set(branches, mismatch?.copy() ?? { bytes: output.copyFrom(length), strain: output.strain - strain })
+  return mismatch
+}
+
 /** If no branch takes the value, it returns a mismatch, if possible of a part. Without branches it returns null. */
 function writeBest(branches: readonly Branch[], value: unknown, output: Output): Mismatch | undefined | null {
   if (branches.length === 1) return tryBranch(branches[0]!, value, output)
   const { length, strain } = output
   let telling: Mismatch | null = null
   // Its bytes are kept, because writing it again would double the work with each level of unions.
-  let best: { readonly bytes: Uint8Array; readonly strain: number } | null = null
+  let best: Written | null = null
   for (const branch of branches) {
     const mismatch = tryBranch(branch, value, output)
     if (mismatch !== undefined) {

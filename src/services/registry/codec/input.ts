@@ -14,6 +14,7 @@ export type Read<Value = unknown> = (input: Input) => Value
  * record decodes to is limited, in words of memory for a value and in characters for JSON.
  */
 const WORDS_LEAST = 2 << 20
+const WORDS_MAX = 32 << 20
 const CHARACTERS_LEAST = 8 << 20
 const ROOM_PER_BYTE = 16
 const CHARACTERS_MAX = 32 << 20
@@ -47,13 +48,15 @@ export class Input {
   #windowOf: Buffer | null = null
   #windowAt = 0
 
-  constructor(bytes: Buffer, at = 0, form: Form = 'value') {
+  constructor(bytes: Buffer, at = 0, form: Form = 'value', roomPerByte = ROOM_PER_BYTE) {
+    const { length } = bytes
     this.bytes = bytes
     this.at = at
-    this.end = bytes.length
-    const earned = ROOM_PER_BYTE * bytes.length
+    this.end = length
     this.#room =
-      form === 'value' ? WORDS_LEAST + earned : Math.min(CHARACTERS_LEAST + earned, CHARACTERS_MAX - 2 * bytes.length)
+      form === 'value'
+        ? Math.min(WORDS_LEAST + roomPerByte * length, WORDS_MAX + ROOM_PER_BYTE * length)
+        : Math.min(CHARACTERS_LEAST + roomPerByte * length, CHARACTERS_MAX - 2 * length)
   }
 
   get left(): number {
@@ -62,7 +65,7 @@ export class Input {
 
   occupy(room: number): void {
     this.#room -= room
-    if (this.#room < 0) invalid('what it decodes to is too long')
+    if (this.#room < 0) invalid('what it decodes to is too long for its size: see Limits in docs/schemas.md')
   }
 
   /** Begins an object or an array. The caller lowers `depth` at its end. */

@@ -26,6 +26,10 @@ export class Mismatch {
     return this
   }
 
+  copy(): Mismatch {
+    return Object.assign(new Mismatch(this.#problem), { path: this.path })
+  }
+
   /** `whole` names the whole value. */
   refuse(whole: string): never {
     return invalid(`${whole}${this.path} ${this.#problem()}`)

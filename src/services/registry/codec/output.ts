@@ -2,6 +2,7 @@
 //
 // Invariant: a position is counted from the record's start, so it stays valid when the record moves to a new slab.
 import { DEPTH_MAX, invalid } from '../format/schema.ts'
+import { Retries } from './retries.ts'
 
 const SLAB_BYTES = 64 << 10
 /** No batch is longer. A schema's defaults can make much of a small value. */
@@ -18,6 +19,8 @@ export class Output {
   depth = 0
   /** It grows whenever a value is stored as another kind, or rounded. A union takes the branch that adds least. */
   strain = 0
+  /** The writers of unions keep their results here. */
+  readonly retries = new Retries<unknown>()
   #slab = Buffer.alloc(0)
   #view = new DataView(this.#slab.buffer)
   #slabBytes = 0
@@ -205,6 +208,7 @@ export function bytesOf(write: (output: Output) => void): Buffer {
     write(output)
     return output.finish()
   } finally {
+    output.retries.clear()
     idle.push(output)
   }
 }

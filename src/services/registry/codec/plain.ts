@@ -52,7 +52,8 @@ function converted(value: { toJSON?: unknown }, heedsToJson: boolean): unknown {
   }
   const kind = kindOf(value)
   if (kind === 'Map') return objectOf(value as Map<unknown, unknown>)
-  if (kind !== 'Object') return Symbol(`a ${kind}`)
+  if (kind !== 'Object') return Symbol(`of the class ${kind}`)
+  if (JSON.isRawJSON(value)) return Symbol('raw JSON')
   const copy = { ...value }
   if (typeof copy.toJSON === 'function') delete copy.toJSON
   return copy

@@ -74,7 +74,12 @@ function isShortest(digits: string): boolean {
 }
 
 export function printJson(value: unknown): string {
-  return JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? JSON.rawJSON(`${each}`) : each)) ?? 'nothing'
+  return JSON.stringify(value, withBigints) ?? 'nothing'
+}
+
+/** This is a replacer. It looks at the holder, because many programs give `BigInt` a `toJSON`. */
+export function withBigints(this: JsonObject, key: string, value: unknown): unknown {
+  return typeof this[key] === 'bigint' ? JSON.rawJSON(`${this[key]}`) : value
 }
 
 /** The text is valid JSON. Unlike an object, it keeps the order of keys that look like numbers. */
@@ -129,7 +134,7 @@ export function withSortedKeys<Value>(value: Value): Value {
 
 /** Quotes a value for a message. It may be a program's, with circles and of any size. */
 export function excerpt(value: unknown): string {
-  if (typeof value === 'symbol') return value.description ?? 'a symbol'
+  if (typeof value === 'symbol') return value.description || 'a symbol'
   if (typeof value === 'number' || ArrayBuffer.isView(value)) return typeof value === 'number' ? `${value}` : 'bytes'
   const text = printJson(beginningOf(value, { left: EXCERPT_LENGTH }))
   return text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}…` : text

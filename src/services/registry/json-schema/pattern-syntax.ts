@@ -44,6 +44,8 @@ const LEADING_FLAGS = /^\(\?([ims]+)\)/
 
 export const START: Condition = { kind: 'start' }
 export const END: Condition = { kind: 'end' }
+/** JavaScript's older syntax would take Java's escapes for letters, which no schema means. */
+const EDGES: Readonly<Record<string, Condition>> = { '^': START, $: END, '\\A': START, '\\z': END, '\\Z': END }
 const BOUNDARIES: Readonly<Record<string, string>> = {
   '\\b': String.raw`(?<=\w)(?!\w)|(?<!\w)(?=\w)`,
   '\\B': String.raw`(?<=\w)(?=\w)|(?<!\w)(?!\w)`,
@@ -104,7 +106,7 @@ class Parser {
   #term(token: string, flags: string): Term {
     const spelledOut = BOUNDARIES[token] ?? (flags.includes('m') ? LINE_EDGES[token] : undefined)
     if (spelledOut !== undefined) return new Parser(spelledOut).choice(flags)
-    if (token === '^' || token === '$') return token === '^' ? START : END
+    if (Object.hasOwn(EDGES, token)) return EDGES[token]!
     if (token.startsWith('(')) return this.#group(token, flags)
     if (!/^\\([1-9]|k<)/.test(token))
       return this.#characters.getOrInsertComputed(`${flags} ${token}`, () => ({

@@ -1,11 +1,18 @@
 // Decodes and encodes the records of a JSON Schema, which are JSON in UTF-8. Only what is written is checked. Pure.
 import { parseExactly } from '../../../base/lib/long-integers.ts'
-import { isDeeperThan } from '../../../base/model/json-depth.ts'
 import type { Decoder, Encoder } from '../codec/codecs.ts'
 import { type Form, textOf } from '../codec/input.ts'
 import { Mismatch, mustBe } from '../codec/mismatch.ts'
 import { isBytes, plainOf, setOwn } from '../codec/plain.ts'
-import { type JsonObject, parsedBy, withoutBlanks, withoutEscapes } from '../format/json.ts'
+import {
+  type JsonObject,
+  parsedBy,
+  parseJson,
+  printJson,
+  withBigints,
+  withoutBlanks,
+  withoutEscapes,
+} from '../format/json.ts'
 import { DEPTH_MAX, invalid } from '../format/schema.ts'
 import type { Rules } from './rules.ts'
 import { Validator } from './validate.ts'
@@ -26,22 +33,49 @@ export function jsonDecoder(form: Form): Decoder {
 }
 
 export function jsonEncoder(rules: Rules): Encoder {
-  const check = new Validator().checkOf(rules)
+  const validator = new Validator()
+  const check = validator.checkOf(rules)
+  const mismatchOf = (value: unknown, levels = 0) => {
+    try {
+      return check.of(value, null, levels)
+    } finally {
+      validator.retries.clear()
+    }
+  }
   return {
     writeValue(given, output) {
-      if (check.of(given, null, DEPTH_MAX + 1) === undefined) return void output.utf8(JSON.stringify(given))
+      if (mismatchOf(given, DEPTH_MAX + 1) === undefined) return void output.utf8(JSON.stringify(given))
       const found = { hasLongInteger: false }
       const value = jsonOf(given, 0, found) ?? null
-      const mismatch = value instanceof Mismatch ? value : check.of(value, null)
+      const mismatch = value instanceof Mismatch ? value : mismatchOf(value)
       mismatch?.refuse(WHOLE)
       output.utf8(found.hasLongInteger ? JSON.stringify(value, withLongIntegers) : JSON.stringify(value))
     },
     writeJson(json, output) {
-      if (json.length > 2 * DEPTH_MAX && isDeeperThan(json, DEPTH_MAX)) tooDeep()
-      check.of(parsedBy(parseExactly, json), null)?.refuse(WHOLE)
-      if (!output.utf8(withoutBlanks(json))) invalid('it has half of a surrogate pair')
+      const value = parsedBy(parseExactly, json)
+      const keyCount = keyCountOf(value, 0)
+      mismatchOf(value)?.refuse(WHOLE)
+      // Of a key that is there twice, only the last value has been checked.
+      const text = withoutBlanks(json)
+      const checked = countOf('":', text) === keyCount ? text : printJson(parseJson(text))
+      if (!output.utf8(checked)) invalid('it has half of a surrogate pair')
     },
   }
+}
+
+function keyCountOf(value: unknown, depth: number): number {
+  if (typeof value !== 'object' || value === null) return 0
+  if (depth >= DEPTH_MAX) tooDeep()
+  let count = 0
+  if (Array.isArray(value)) for (const item of value) count += keyCountOf(item, depth + 1)
+  else for (const key in value) count += 1 + keyCountOf((value as JsonObject)[key], depth + 1)
+  return count
+}
+
+function countOf(part: string, text: string): number {
+  let count = 0
+  for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + part.length)) count++
+  return count
 }
 
 /**
@@ -95,11 +129,9 @@ function objectOf(object: JsonObject, depth: number, found: Found): unknown {
 }
 
 /** So large a number gets an exponent, so that it does not come back as a bigint. */
-function withLongIntegers(_: string, value: unknown): unknown {
-  if (typeof value === 'bigint') return JSON.rawJSON(`${value}`)
-  return typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER
-    ? JSON.rawJSON(value.toExponential())
-    : value
+function withLongIntegers(this: JsonObject, key: string, value: unknown): unknown {
+  const isLong = typeof this[key] === 'number' && Math.abs(value as number) > Number.MAX_SAFE_INTEGER
+  return isLong ? JSON.rawJSON((value as number).toExponential()) : withBigints.call(this, key, value)
 }
 
 function tooDeep(): never {

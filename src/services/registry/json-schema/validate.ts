@@ -4,6 +4,7 @@
 // compiles the few methods below once for every schema.
 import { Mismatch, missing } from '../codec/mismatch.ts'
 import { isPlainObject } from '../codec/plain.ts'
+import { Retries } from '../codec/retries.ts'
 import { excerpt, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
@@ -54,6 +55,8 @@ const OBJECTS_BEFORE_COMPILING = 4
 const NOT_JSON = () => 'is not JSON as it stands'
 
 export class Validator {
+  /** Its owner clears it after each value. */
+  readonly retries = new Retries<Mismatch | Met>()
   readonly #checks = new Map<Rules, Check>()
   readonly #matchers = new Map<string, (text: string) => boolean>()
 
@@ -266,9 +269,10 @@ class Check {
       if (mismatch !== undefined) return mismatch
     }
     // Each branch that takes the value counts for what is evaluated.
-    if (anyOf && this.#countAccepting(anyOf, value, met, met === null ? 1 : anyOf.length) === 0)
-      return breaks(value, 'anyOf')
-    if (oneOf && this.#countAccepting(oneOf, value, met, 2) !== 1) return breaks(value, 'oneOf')
+    const ofBranches =
+      (anyOf && this.#ofBranches('anyOf', anyOf, value, met, met === null ? 1 : anyOf.length)) ??
+      (oneOf && this.#ofBranches('oneOf', oneOf, value, met, 2))
+    if (ofBranches !== undefined) return ofBranches
     if (not && this.#accepts(not, value, null)) return breaks(value, 'not')
     for (const name of dependencies && kind === OBJECT ? Object.keys(value as object) : []) {
       step()
@@ -281,17 +285,39 @@ class Check {
     return validator.checkOf(this.#accepts(condition.test, value, met) ? condition.met : condition.unmet).of(value, met)
   }
 
-  #countAccepting(branches: readonly Rules[], value: unknown, met: Met, enough: number): number {
+  /** If only one branch has looked inside the value, as with an object that may be null, its mismatch says most. */
+  #ofBranches(keyword: 'anyOf' | 'oneOf', branches: readonly Rules[], value: unknown, met: Met, enough: number) {
     let count = 0
-    for (let i = 0; i < branches.length && count < enough; i++) if (this.#accepts(branches[i]!, value, met)) count++
-    return count
+    let inner: Mismatch | undefined
+    let innerCount = 0
+    for (let i = 0; i < branches.length && count < enough; i++) {
+      const mismatch = this.#tryOnce(branches[i]!, value, met)
+      if (mismatch === undefined) count++
+      else if (mismatch.path !== '' && ++innerCount === 1) inner = mismatch
+    }
+    if (count === 1 || (count > 1 && keyword === 'anyOf')) return undefined
+    return count === 0 && innerCount === 1 ? inner!.copy() : breaks(value, keyword)
   }
 
   #accepts(rules: Rules, value: unknown, met: Met): boolean {
+    return this.#tryOnce(rules, value, met) === undefined
+  }
+
+  /** After a mismatch, `met` is as it was. The mismatch may be shared, so nothing may be added to its path. */
+  #tryOnce(rules: Rules, value: unknown, met: Met): Mismatch | undefined {
+    const results = typeof value === 'object' && value !== null ? this.#validator.retries.of(value) : null
+    const known = results?.get(rules)
+    if (known instanceof Mismatch) return known
+    if (known !== undefined && (known !== null || met === null)) {
+      step(1 + (known?.length ?? 0))
+      for (const each of known ?? []) met?.push(each)
+      return undefined
+    }
     const length = met?.length ?? 0
-    const isAccepted = this.#validator.checkOf(rules).of(value, met) === undefined
-    if (!isAccepted && met !== null) met.length = length
-    return isAccepted
+    const mismatch = this.#validator.checkOf(rules).of(value, met)
+    if (mismatch !== undefined && met !== null) met.length = length
+    results?.set(rules, mismatch ?? met?.slice(length) ?? null)
+    return mismatch
   }
 
   /** Checks what nothing has evaluated, and tells the schema around this one what has been. */
@@ -345,7 +371,7 @@ function kindBitOf(value: unknown): number {
 
 function firstMissing(value: JsonObject, required: ReadonlySet<string>): Mismatch {
   step(required.size)
-  return missing().within(required.values().find((name) => !Object.hasOwn(value, name))!)
+  return missing().within(required.values().find((name) => !Object.prototype.propertyIsEnumerable.call(value, name))!)
 }
 
 function ofLimits(limits: readonly Limit[], size: number | bigint, value: unknown): Mismatch | undefined {

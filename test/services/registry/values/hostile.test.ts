@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { runInNewContext } from 'node:vm'
 import { Worker } from 'node:worker_threads'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { bytesOf } from '../../../../src/services/registry/codec/output.ts'
 import type { SchemaType } from '../../../../src/services/registry/format/schema.ts'
 import { RecordCodecs } from '../../../../src/services/registry/record-codecs.ts'
@@ -81,21 +81,52 @@ test.each<[SchemaType, unknown]>([
   const circle = { next: {} }
   circle.next = circle
   expect(() => encodeValue(circle)).toThrow('nested deeper')
-  expect(() => encodeValue({ next: new Set([1]) })).toThrow('is a Set')
+  expect(() => encodeValue({ next: new Set([1]) })).toThrow('is of the class Set')
   expect(() => encodeValue({ next: new Date(Number.NaN) })).toThrow('is an invalid date')
 })
 
-test('unions whose branches all fail late are given up', async () => {
-  const branch = (name: string, next: unknown) => ({
+test('recursive unions whose branches differ only at their end take a deep value, or name its fault', async () => {
+  const branch = (name: string, last: string) => ({
     type: 'record',
     name,
     fields: [
-      { name: 'next', type: next },
-      { name: 'last', type: 'int' },
+      { name: 'next', type: ['null', 'A', 'B'] },
+      { name: 'last', type: last },
     ],
   })
-  const { encode } = await codecsOf('AVRO', [branch('A', ['null', 'A', 'B']), branch('B', ['null', 'A', 'B'])])
-  expect(() => encode(`${'{"last":1,"next":'.repeat(60)}"text"${'}'.repeat(60)}`)).toThrow('too complex')
+  const object = (type: string) => ({ properties: { next: { $ref: '#' }, last: { type } }, type: 'object' })
+  const oneOf = [{ type: 'null' }, object('integer'), object('string')]
+  const nested = (end: string) => `${'{"next":'.repeat(60)}${end}${',"last":"a"}'.repeat(60)}`
+  const schemas: [SchemaType, unknown][] = [
+    ['AVRO', [branch('A', 'int'), branch('B', 'string')]],
+    ['JSON', { oneOf }],
+    ['JSON', { oneOf, unevaluatedProperties: false }],
+  ]
+  for (const [type, schema] of schemas) {
+    const { encode, decode } = await codecsOf(type, schema)
+    const json = (await decode('json', encode(nested('null')))) as string
+    expect(json.match(/"last":"a"/g)).toHaveLength(60)
+    expect(() => encode(nested('true'))).toThrow(type === 'AVRO' ? '.next must be [null, A, B]' : 'breaks oneOf')
+  }
+})
+
+test('what is stored as JSON is what was checked', async () => {
+  const integers = { additionalProperties: { type: 'integer' } }
+  const { encode, encodeValue } = await codecsOf('JSON', { anyOf: [{ type: 'null' }, integers] })
+  expect(`${encode('{"n":"text", "n":2.0}').subarray(5)}`).toBe('{"n":2.0}')
+  expect(() => encodeValue({ n: 'text' })).toThrow('$.n is "text", which breaks type integer')
+
+  Object.assign(BigInt.prototype, { toJSON: () => 'text' })
+  onTestFinished(() => void Reflect.deleteProperty(BigInt.prototype, 'toJSON'))
+  expect(`${encodeValue({ n: 2n ** 60n + 1n }).subarray(5)}`).toBe('{"n":1152921504606846977}')
+})
+
+test('many sparse messages of a wide type are delivered', async () => {
+  const columns = times(60, (i) => `string column_name_${i} = ${i + 2};`).join('')
+  const schema = proto(`message M { repeated Row rows = 1; } message Row { int32 id = 1; ${columns} }`)
+  const { encodeValue, decode } = await codecsOf('PROTOBUF', schema)
+  const bytes = encodeValue({ rows: times(10_000, (id) => ({ id })) })
+  expect(JSON.parse((await decode('json', bytes)) as string).rows).toHaveLength(10_000)
 })
 
 test('a pattern with millions of sets of states is matched in a small heap', async () => {

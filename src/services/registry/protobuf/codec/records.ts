@@ -15,6 +15,8 @@ import { Messages } from './fields.ts'
 
 /** No field begins with a lower byte. */
 const LEAST_TAG = 8
+/** A message of two bytes is decoded with every field that has a default. */
+const ROOM_PER_BYTE = 256
 const FIRST: readonly number[] = [0]
 
 export class ProtobufRecords {
@@ -41,30 +43,33 @@ export class ProtobufRecords {
     const readFirst = readerAt(FIRST) ?? (() => invalid('it has no message'))
 
     function read(bytes: Buffer, at: number): unknown {
-      if (bytes[at] === 0) return readFirst(new Input(bytes, at + 1, form))
-      const input = new Input(bytes, at, form)
+      if (bytes[at] === 0) return readFirst(new Input(bytes, at + 1, form, ROOM_PER_BYTE))
+      const input = new Input(bytes, at, form, ROOM_PER_BYTE)
       const positions = positionsIn(input)
       const readNamed = positions === null ? undefined : readerAt(positions)
       if (bytes[at]! < LEAST_TAG)
         return (readNamed ?? invalid(`there is none at the position ${positions?.join('.')}`))(input)
       const value = readNamed === undefined ? undefined : orError(() => readNamed(input))
       // The KafkaJS client writes no positions.
-      return value === undefined || value instanceof SchemaError ? readFirst(new Input(bytes, at, form)) : value
+      return value === undefined || value instanceof SchemaError
+        ? readFirst(new Input(bytes, at, form, ROOM_PER_BYTE))
+        : value
     }
 
     return (bytes, at) => {
       const value = orError(() => read(bytes, at))
-      if (value instanceof SchemaError) invalid(`it is no message of the schema: ${value.message}`)
+      if (value instanceof SchemaError) invalid(`it cannot be read as a message of the schema: ${value.message}`)
       return form === 'value' ? value : JSON.stringify(value)
     }
   }
 
   encoder(wanted: string | undefined): Encoder {
     const all = messagesOf(this.#file).filter(({ message }) => !isEntry(message))
+    if (all.length === 0) invalid('the schema has no message')
     const names = [`.${wanted}`, `${packageScope(this.#file)}.${wanted}`]
     const { name, positions } =
       all.find((each) => wanted === undefined || names.includes(each.name)) ??
-      invalid(`the schema has no such message, but ${all.map((each) => each.name.slice(1)).join(', ') || 'none'}`)
+      invalid(`the schema has no such message, but ${all.map((each) => each.name.slice(1)).join(', ')}`)
     const type = this.#messages.registry.getMessage(name.slice(1))!
     const [, other] = this.#typesAt(positions)
     if (other !== undefined)
@@ -106,7 +111,7 @@ function readerOfEither(types: readonly DescMessage[], readers: MessageReaders, 
   if (all.length === 1) return all[0]!
   return ({ bytes, at }) => {
     const fitting = all.flatMap((read) => {
-      const input = new Input(bytes, at, form)
+      const input = new Input(bytes, at, form, ROOM_PER_BYTE)
       const value = orError(() => read(input))
       return value instanceof SchemaError || input.skippedCount > 0 ? [] : [value]
     })

@@ -6,7 +6,7 @@ import type { DescField, DescMessage, Registry } from '@bufbuild/protobuf'
 import type { Input, Read } from '../../codec/input.ts'
 import { hasNoField, Mismatch, mustBe, type Write } from '../../codec/mismatch.ts'
 import { bytesOf, type Output } from '../../codec/output.ts'
-import { isAbsent, plainOf } from '../../codec/plain.ts'
+import { isAbsent, isBytes, plainOf } from '../../codec/plain.ts'
 import { timeOf, timeText } from '../../codec/times.ts'
 import { excerpt, isObject, type JsonObject } from '../../format/json.ts'
 import { SchemaError } from '../../format/schema.ts'
@@ -81,6 +81,7 @@ const VALUE: JsonForm = {
     'enum null_value, double number_value, string string_value, bool bool_value, message struct_value, message list_value',
   show: (message) => message.string_value ?? Object.values(message)[0] ?? null,
   take(value) {
+    if (typeof value === 'symbol' || isBytes(value)) return mustBe('a value of JSON', value)
     if (value === null) return { null_value: null }
     if (typeof value === 'string') return { string_value: value }
     if (typeof value === 'boolean') return { bool_value: value }
