@@ -33,6 +33,7 @@ export interface Pattern {
   readonly hasBackreference: boolean
 }
 
+const CHARACTER_STEPS = 5
 const UNICODE_CLASS_STEPS = 100
 const ESCAPE =
   /\\(?:[pPu]\{[\w=]+\}|u[dD][89abAB]\w\w\\u[dD]\w{3}|u[\da-fA-F]{4}|x[\da-fA-F]{2}|c[a-zA-Z]|0[0-7]{0,2}|[1-9]\d*|k<[^<>]+>|.)/
@@ -53,7 +54,7 @@ const BOUNDARIES: Readonly<Record<string, string>> = {
 const LINE_EDGES: Readonly<Record<string, string>> = { '^': '(?<!(?-s:.))', $: '(?!(?-s:.))' }
 
 export function parsePattern(source: string): Pattern {
-  step(source.length + UNICODE_CLASS_STEPS * (source.match(/\\p/gi)?.length ?? 0))
+  step(CHARACTER_STEPS * source.length + UNICODE_CLASS_STEPS * (source.match(/\\p/gi)?.length ?? 0))
   const [leading = '', flags = ''] = LEADING_FLAGS.exec(source) ?? []
   const rest = source.slice(leading.length)
   try {

@@ -18,6 +18,7 @@ const STATES_MAX = 500_000
 const KEPT_MAX = 2 << 20
 const STATE_WORDS = 30
 const SET_WORDS = 200
+const SET_STEPS = 20
 const ASCII = 0x80
 
 /** A state takes one character, or has a condition on the position, or only leads on. */
@@ -52,7 +53,7 @@ class StateSet {
       else if (condition !== undefined && !answers.has(condition)) this.question ??= condition
       else if (condition === undefined || answers.get(condition)) for (const next of state.next()) reached.add(next)
     }
-    step(reached.size + answers.size)
+    step(SET_STEPS + reached.size + answers.size)
     this.isMatch = reached.has(exit)
   }
 }
