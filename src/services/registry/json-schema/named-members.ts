@@ -5,7 +5,10 @@ import { compiled, numbered } from '../codec/objects.ts'
 import type { JsonObject } from '../format/json.ts'
 import { KINDS, type Rules } from './rules.ts'
 
-/** It returns null, and has checked nothing, if the object lacks a required member or has one without a name here. */
+/**
+ * It returns null, and has checked nothing, if the object is no plain one, lacks a required member, or has one without
+ * a name here.
+ */
 export type CheckMembers = (object: JsonObject, levels: number) => Mismatch | undefined | null
 
 export interface NamedMember {
@@ -30,6 +33,7 @@ export function membersChecker(members: readonly NamedMember[]): CheckMembers {
   const source = `return (object, levels) => {
     let mismatch, count = 0
     ${loads.join('\n')}
+    if (Object.getPrototypeOf(object) !== Object.prototype || object.toJSON !== undefined) return null
     for (const _ in object) count--
     if (count !== 0) return null
     ${calls.join('\n')}

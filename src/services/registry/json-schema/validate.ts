@@ -108,6 +108,8 @@ class Check {
   #objectCount = 0
   #ofNamed: CheckMembers | null = null
   #namedCount = 0
+  /** An object that `#ofNamed` takes has met all the rules. */
+  #isOnlyNamed = false
   #required: ReadonlySet<string> | undefined
   #otherItems: Check | undefined
   #matches: ((text: string) => boolean) | undefined
@@ -139,8 +141,14 @@ class Check {
    */
   of(value: unknown, met: Met, levels = 0): Mismatch | undefined {
     step(3)
-    if (levels !== 0 && (levels === 1 || !isJsonAsItStands(value))) return new Mismatch(NOT_JSON)
+    if (levels === 1) return new Mismatch(NOT_JSON)
     const inner = levels === 0 ? 0 : levels - 1
+    if (this.#isOnlyNamed && met === null && typeof value === 'object' && value !== null) {
+      step(this.#namedCount)
+      const ofNamed = this.#ofNamed!(value as JsonObject, inner)
+      if (ofNamed !== null) return ofNamed
+    }
+    if (levels !== 0 && !isJsonAsItStands(value)) return new Mismatch(NOT_JSON)
     const kind = kindBitOf(value)
     if ((this.#kinds & kind) === 0) return breaksKinds(value, this.#rules.kinds!)
     const own = this.#asksWhatIsEvaluated ? [] : met
@@ -207,7 +215,7 @@ class Check {
 
     const members = this.#members
     this.#required ??= new Set(this.#rules.required)
-    if (++this.#objectCount === OBJECTS_BEFORE_COMPILING) this.#ofNamed = this.#compileNamed()
+    if (++this.#objectCount === OBJECTS_BEFORE_COMPILING) this.#compileNamed()
     let count = 0
     let requiredCount = 0
     for (const name in value) {
@@ -224,17 +232,16 @@ class Check {
     return this.#ofProperties === null ? undefined : ofLimits(this.#ofProperties, count, value)
   }
 
-  /** Returns null if the rules ask more of an object than that each named member fits. */
-  #compileNamed(): CheckMembers | null {
+  /** Does nothing if the rules ask more of an object than that each named member fits. */
+  #compileNamed(): void {
     const { members, propertyNames } = this.#rules
-    if (members === undefined || members.patterned.size > 0 || propertyNames || this.#ofProperties) return null
+    if (members === undefined || members.patterned.size > 0 || propertyNames || this.#ofProperties) return
     const { named } = members
     const required = this.#required!
     const isUsual = named.size > 0 && named.size <= KEPT_MEMBERS_MAX && required.isSubsetOf(named)
-    if (!isUsual || named.keys().some((name) => name in Object.prototype)) return null
-    this.#namedCount = named.size
+    if (!isUsual || named.keys().some((name) => name in Object.prototype)) return
     const checkOf = (rules: Rules) => this.#validator.checkOf(rules)
-    return membersChecker(
+    this.#ofNamed = membersChecker(
       Array.from(named, ([name, rules]) => ({
         name,
         rules: withoutDetour(rules),
@@ -242,6 +249,8 @@ class Check {
         isRequired: required.has(name),
       })),
     )
+    this.#namedCount = named.size
+    this.#isOnlyNamed = !this.#isComposed && !this.#values && !this.#asksWhatIsEvaluated
   }
 
   /** Returns null if the name breaks `propertyNames`. */
