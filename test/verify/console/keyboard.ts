@@ -47,7 +47,7 @@ export async function checkKeyboard({ logIn, check }: Secured, group: string): P
   await use('Add a user', 'Repeat it')
   await type({ Name: 'typist', Password: 'secret', 'Repeat it': 'secret' })
   await use('Add', 'typist')
-  await use('Delete typist', 'Its ACLs, quotas')
+  await use('Delete typist', 'Its ACLs and quotas')
   await use('Delete')
   await page.getByRole('link', { name: 'typist' }).waitFor({ state: 'detached' })
   check((await focused()) !== 'BODY', 'keyboard: a user is added and deleted, and the focus stays in the table')
