@@ -1,7 +1,7 @@
 // The schema id that Confluent's serializers put before a key or a value, or into a header. Pure.
 //
 //   0, and the id in 4 bytes      1, and the guid in 16 bytes      For Protobuf, the positions of the message follow.
-import { bufferOf } from '../lib/view-of.ts'
+import { bufferOf } from '../lib/buffer-of.ts'
 import { RecordCursor } from './record-cursor.ts'
 
 /** An id, or a guid. */

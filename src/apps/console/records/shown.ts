@@ -4,7 +4,7 @@
 // Invariant: without a schema id, shown text is the stored UTF-8. So a filter may skip such a batch if its bytes lack
 // the text.
 
-import { bufferOf } from '../../../base/lib/view-of.ts'
+import { bufferOf } from '../../../base/lib/buffer-of.ts'
 import type { ShownBytes } from '../../../base/model/shown-bytes.ts'
 import type { RecordPart } from '../../../base/wire/schema-id.ts'
 import { shownBytes } from '../../../client/shown-bytes.ts'

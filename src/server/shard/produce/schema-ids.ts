@@ -2,7 +2,8 @@
 // `confluent.value.schema.validation`.
 //
 // Thread: usually a background thread. Stateless.
-import { bufferOf, viewOf } from '../../../base/lib/view-of.ts'
+import { bufferOf } from '../../../base/lib/buffer-of.ts'
+import { viewOf } from '../../../base/lib/view-of.ts'
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import { type RecordPart, SCHEMA_ID_HEADERS, type SchemaId, schemaIdAt } from '../../../base/wire/schema-id.ts'
 
