@@ -30,6 +30,8 @@ import type { QuorumMetrics } from './quorum-metrics.ts'
 import { type TopicMetricsOptions, topicMetrics } from './topic-metrics.ts'
 
 /** `failure` is null while the directory is online. */
+const COLLECT_ATTEMPTS_MAX = 10
+
 type LogDirectory = { readonly path: string; readonly failure: Error | null }
 type Shard = Pick<
   Calls<ShardApi>,
@@ -260,12 +262,18 @@ export class BrokerMetrics {
     ]
   }
 
-  /** If one shard answers before a move and another after it, a partition is missing or there twice. */
+  /**
+   * If one shard answers before a move and another after it, a partition is missing or there twice. Results that no
+   * attempt has got whole count as timed out.
+   */
   async #collectWhole<Result>(request: (shard: Shard) => Promise<Result>): Promise<(Result | null)[]> {
     const movedCount = () => this.#options.counters.reduce((sum, each) => sum + each.get(COUNTER.partitionsMoved), 0)
-    const before = movedCount()
-    const results = await this.#collect(request)
-    return movedCount() === before ? results : this.#collect(request)
+    for (let attempt = 1; ; attempt++) {
+      const before = movedCount()
+      const results = await this.#collect(request)
+      if (movedCount() === before) return results
+      if (attempt === COLLECT_ATTEMPTS_MAX) return results.map(() => null)
+    }
   }
 
   /** Resolves to the result of each shard by its number: null if it timed out, and a hole if it does not run. */
