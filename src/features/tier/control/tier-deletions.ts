@@ -136,6 +136,7 @@ export class TierDeletions {
   async #pass(): Promise<void> {
     const { time, settings, relay } = this.#options
     let problem: string | null = null
+    let hasLostRace = false
     this.#isPassing = true
     this.#hasNewDeletion = false
     for (const [id, { topic, deletedAtMs }] of this.#known) {
@@ -151,15 +152,15 @@ export class TierDeletions {
         this.#marked.delete(id)
         this.#store()
       } catch (error) {
-        // All brokers race for these writes, and the losers find them done in their next pass.
-        if (!/another writer/.test((error as Error).message))
-          problem = `deleting ${folder}: ${(error as Error).message}`
+        // All brokers race for these writes. The winner may also be a last upload, so a loser soon looks again.
+        if (/another writer/.test((error as Error).message)) hasLostRace = true
+        else problem = `deleting ${folder}: ${(error as Error).message}`
       }
     }
     this.problem = problem
     this.#timer = undefined
     this.#isPassing = false
     const intervalMs = Math.min(PASS_MS_MAX, Math.max(PASS_MS_MIN, settings['remote.log.manager.task.interval.ms']))
-    this.#schedule(this.#hasNewDeletion ? 0 : intervalMs)
+    this.#schedule(this.#hasNewDeletion ? 0 : hasLostRace ? PASS_MS_MIN : intervalMs)
   }
 }
