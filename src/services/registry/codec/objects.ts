@@ -14,7 +14,7 @@ const COMPILING_STEPS = 200
 const EAGER_TYPES = 64
 /** It spares most calls of `plainOf`, and V8 knows the value's class where this stands. */
 const MAY_NOT_BE_PLAIN = `typeof value === 'object'
-  ? value?.constructor !== Object || value.toJSON !== undefined
+  ? value !== null && (value.toJSON !== undefined || Object.getPrototypeOf(value) !== Object.prototype)
   : typeof value === 'function'`
 
 export interface WrittenField {

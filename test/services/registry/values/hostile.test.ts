@@ -174,8 +174,13 @@ test('classes, other realms, and a toJSON that sends a record of its own give th
   const plain = { at: 5, tags: { a: '\x01' } }
   const values = [
     runInNewContext("({ at: new Date(5), tags: new Map([['a', Uint8Array.of(1)]]) })"),
+    { at: 5, tags: Object.assign(Object.create({ inherited: 'x' }), plain.tags) },
     Object.assign(new (class Order {})(), plain, { note: undefined }),
     { at: 5, tags: { toJSON: () => encodeValue({ at: 1, tags: {} }) && plain.tags } },
   ]
-  expect(values.map(encodeValue)).toEqual(Array(3).fill(encodeValue(plain)))
+  expect(values.map(encodeValue)).toEqual(Array(4).fill(encodeValue(plain)))
+
+  const inner = record([{ name: 'n', type: 'int', default: 0 }], 'Inner')
+  const nested = await codecsOf('AVRO', record([{ name: 'inner', type: JSON.parse(inner) }]))
+  expect(nested.encodeValue({ inner: Object.create({ n: 7 }) })).toEqual(nested.encodeValue({ inner: {} }))
 })
