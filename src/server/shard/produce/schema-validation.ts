@@ -17,10 +17,10 @@ export type AreRegistered = (subject: string, ids: readonly SchemaId[]) => Promi
 export class SchemaValidation {
   /** It is undefined on a node without a registry. */
   readonly #areRegistered: AreRegistered | undefined
-  /** By subject and id, the time of the last question that the registry has affirmed. */
-  readonly #affirmedMs = new Map<string, number>()
-  /** The questions that are on their way, by subject and ids. */
-  readonly #questions = new Map<string, Promise<boolean | null>>()
+  /** By subject and id, this has the time of the last request that the registry has confirmed. */
+  readonly #confirmedMs = new Map<string, number>()
+  /** The requests that are in flight, by subject and ids. */
+  readonly #requests = new Map<string, Promise<boolean | null>>()
   #sweepAtMs = 0
 
   constructor(areRegistered: AreRegistered | undefined) {
@@ -44,11 +44,11 @@ export class SchemaValidation {
     return result
   }
 
-  /** Returns whether the registry has affirmed each id lately. */
+  /** Returns whether the registry has confirmed each id lately. */
   areKnown(subject: string, ids: readonly SchemaId[], nowMs: number): boolean {
     let oldestMs = nowMs
     for (const id of ids)
-      oldestMs = Math.min(oldestMs, this.#affirmedMs.get(`${subject} ${id}`) ?? Number.NEGATIVE_INFINITY)
+      oldestMs = Math.min(oldestMs, this.#confirmedMs.get(`${subject} ${id}`) ?? Number.NEGATIVE_INFINITY)
     if (nowMs - oldestMs >= KNOWN_MS) return false
     if (nowMs - oldestMs >= KNOWN_MS / 2) void this.#ask(subject, ids, nowMs)
     return true
@@ -56,12 +56,12 @@ export class SchemaValidation {
 
   #ask(subject: string, ids: readonly SchemaId[], nowMs: number): Promise<boolean | null> {
     this.#sweep(nowMs)
-    return this.#questions.getOrInsertComputed(`${subject} ${ids}`, async (question) => {
+    return this.#requests.getOrInsertComputed(`${subject} ${ids}`, async (key) => {
       const verdict = await this.#areRegistered!(subject, ids)
-      this.#questions.delete(question)
+      this.#requests.delete(key)
       for (const id of ids) {
-        if (verdict === true) this.#affirmedMs.set(`${subject} ${id}`, nowMs)
-        else if (verdict === false) this.#affirmedMs.delete(`${subject} ${id}`)
+        if (verdict === true) this.#confirmedMs.set(`${subject} ${id}`, nowMs)
+        else if (verdict === false) this.#confirmedMs.delete(`${subject} ${id}`)
       }
       return verdict
     })
@@ -70,6 +70,7 @@ export class SchemaValidation {
   #sweep(nowMs: number): void {
     if (nowMs < this.#sweepAtMs) return
     this.#sweepAtMs = nowMs + KNOWN_MS
-    for (const [key, affirmedMs] of this.#affirmedMs) if (nowMs - affirmedMs >= KNOWN_MS) this.#affirmedMs.delete(key)
+    for (const [key, confirmedMs] of this.#confirmedMs)
+      if (nowMs - confirmedMs >= KNOWN_MS) this.#confirmedMs.delete(key)
   }
 }

@@ -34,7 +34,7 @@ export function compiled<Made>(source: string, parts: Readonly<Record<string, un
 }
 
 /** Returns the key of an object literal. Only a computed `__proto__` makes a property. */
-export function keyInCode(name: string): string {
+function keyInCode(name: string): string {
   return name === '__proto__' ? '["__proto__"]' : JSON.stringify(name)
 }
 

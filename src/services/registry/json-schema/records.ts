@@ -15,7 +15,7 @@ import {
 } from '../format/json.ts'
 import { DEPTH_MAX, invalid } from '../format/schema.ts'
 import type { Rules } from './rules.ts'
-import { Validator } from './validate.ts'
+import { isUsualScalar, Validator } from './validate.ts'
 
 const WHOLE = '$'
 
@@ -91,11 +91,6 @@ function jsonOf(given: unknown, depth: number, found: Found): unknown {
   if (typeof value !== 'bigint' && !Number.isFinite(value)) return mustBe('a value of JSON', value)
   found.hasLongInteger = true
   return value
-}
-
-function isUsualScalar(value: unknown): boolean {
-  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
-  return typeof value === 'string' || typeof value === 'boolean'
 }
 
 function arrayOf(items: readonly unknown[], depth: number, found: Found): unknown {

@@ -365,10 +365,15 @@ function withoutDetour(rules: Rules): Rules {
 
 /** It looks at one level. */
 function isJsonAsItStands(value: unknown): boolean {
-  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
-  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean'
+  if (typeof value !== 'object') return isUsualScalar(value)
   if (value === null) return true
   return Array.isArray(value) ? (value as { toJSON?: unknown }).toJSON === undefined : isPlainObject(value)
+}
+
+/** Returns whether `JSON.stringify` prints the value as a scalar that is read back as it is. */
+export function isUsualScalar(value: unknown): boolean {
+  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
+  return typeof value === 'string' || typeof value === 'boolean'
 }
 
 function kindBitOf(value: unknown): number {
