@@ -1,4 +1,4 @@
-// What do values with a schema cost?
+// This benchmark measures what values with a schema cost.
 //
 //   node bench/schemas.ts [--only client|tools] [--formats avro,protobuf,json]
 //     [--shapes small-flat,small-nested,large-flat,large-nested] [--samples 3] [--seconds 0.3]

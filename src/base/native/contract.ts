@@ -432,7 +432,7 @@ export interface DecompressorTables {
  * Errors:   `submit` throws RangeError for a batch outside of its arena. At most DECOMPRESSOR_SLOTS may be in flight.
  */
 export interface BatchDecompressor {
-  /** Of the flags of a run, the bits of KEY_HASH_MASK and RUN_SCHEMA_IDS count. */
+  /** `runFlags` may have the bits of KEY_HASH_MASK and RUN_SCHEMA_IDS. Others are ignored. */
   submit(arena: number, offset: number, length: number, runFlags: number): void
   /** Waits for the batch in progress, and drops the others. Safe to call twice. */
   close(): void

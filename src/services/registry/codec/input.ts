@@ -136,7 +136,7 @@ export class Input {
     return scratch
   }
 
-  /** What is no UTF-8 becomes replacement characters, unless `isStrict`. */
+  /** Bytes that are not UTF-8 become replacement characters, or are refused if `isStrict`. */
   utf8(count: number, isStrict: boolean): string {
     const at = this.pass(count)
     const { bytes } = this

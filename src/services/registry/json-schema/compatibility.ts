@@ -112,7 +112,7 @@ export class JsonCheck {
   }
 
   #takes(whole: Rules, value: unknown): boolean {
-    // What is evaluated depends on all parts together.
+    // An `unevaluatedProperties` or `unevaluatedItems` depends on all parts together.
     if (whole.opaque) return accepts(whole, value)
     const { allOf = [], anyOf, oneOf, ...own } = whole
     const takes = (rules: Rules) => this.#takes(rules, value)

@@ -55,7 +55,7 @@ export function jsonEncoder(rules: Rules): Encoder {
       const value = parsedBy(parseExactly, json)
       const keyCount = keyCountOf(value, 0)
       mismatchOf(value)?.refuse(WHOLE)
-      // Of a key that is there twice, only the last value has been checked.
+      // The check has seen only the last value of a repeated key, so only that one is stored.
       const text = withoutBlanks(json)
       const checked = countOf('":', text) === keyCount ? text : printJson(parseJson(text))
       if (!output.utf8(checked)) invalid('it has half of a surrogate pair')

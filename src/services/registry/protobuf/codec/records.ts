@@ -105,7 +105,7 @@ export class ProtobufRecords {
   }
 }
 
-/** Of two messages, the reader takes the one whose fields account for all the bytes. */
+/** A position may stand for two messages. The reader takes the one whose fields account for all the bytes. */
 function readerOfEither(types: readonly DescMessage[], readers: MessageReaders, form: Form): Read {
   const all = types.map((type) => readers.of(type))
   if (all.length === 1) return all[0]!
