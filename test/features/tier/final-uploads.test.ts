@@ -41,7 +41,9 @@ test('a partition without records holds up no deletion, and each deletion is mar
   for (const topic of ['events', 'sparse']) {
     await produce(node.client, topic, 0, batchOf(['a']))
     expect(await node.command(`topic delete ${topic}`)).toMatch(/^exit 0/)
-    await until(async () => !/ no /.test(await node.offline('tier list')))
+    // The other topic may be listed too, and is not deleted yet.
+    const marked = new RegExp(`^${topic} +\\d+ +\\d+ +\\d{4}-`, 'm')
+    await until(async () => marked.test(await node.offline('tier list')))
   }
 })
 
