@@ -14,6 +14,7 @@ import { GROUP, TOPIC } from './worker.ts'
 
 const { Accept, Reject, Release } = AcknowledgeType
 const ROUND_MS = 2000
+const ENDS_SECONDS_MAX = 120
 const KEY_COUNT = 1000
 const DEAD_LETTERS = 'dlq.jobs'
 const SETTINGS = {
@@ -83,9 +84,9 @@ async function withKills(report: Report, records: number, rounds: number, option
     workMs: 20,
     ...options,
   })
+  if (restless.isOn) await produceUntilShardsEnd(cluster, queue, records / 2)
   for (let round = 0; round < rounds; round++) {
-    // A slow start may take a restless broker's first period, and its shards must come and go under the load.
-    const roundMs = restless.isOn && round === 0 ? 2 * RESTLESS_PERIOD_MS : ROUND_MS
+    const roundMs = restless.isOn && round === 0 ? RESTLESS_PERIOD_MS : ROUND_MS
     const producing = queue.produce(Math.ceil((records - queue.producedCount) / (rounds - round)), roundMs)
     await sleep(roundMs / 4)
     queue.killWorker()
@@ -98,6 +99,13 @@ async function withKills(report: Report, records: number, rounds: number, option
   report.say(`${options.workers} workers, ${rounds} kills of workers and ${rounds} of brokers`)
   await queue.finish(report)
   return { cluster, queue }
+}
+
+/** Shards must come and go under the load, and a slow machine takes several periods to begin them. */
+async function produceUntilShardsEnd(cluster: Cluster, queue: Queue, recordsMax: number): Promise<void> {
+  const haveEnded = () => cluster.ids.some((id) => cluster.processOf(id).log.includes('"shards have ended"'))
+  for (let second = 0; second < ENDS_SECONDS_MAX && !haveEnded(); second++)
+    await queue.produce(Math.floor(recordsMax / ENDS_SECONDS_MAX), 1000)
 }
 
 async function lettersOf(cluster: Cluster): Promise<Map<string, { value: string; isAtLimit: boolean }>> {
