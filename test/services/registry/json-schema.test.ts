@@ -140,13 +140,28 @@ test("generated patterns match what JavaScript's own engine matches", () => {
 test('a pattern that no value could be checked against is refused with its schema', () => {
   expect(() => parse('JSON', open({ a: { pattern: 'a++' } }))).toThrow('the pattern "a++" cannot be used')
   expect(() => parse('JSON', { patternProperties: { '(': true } })).toThrow('the pattern "(" cannot be used')
+  expect(() => parse('JSON', { pattern: '[\\p{IsLatin}]' })).toThrow('cannot be used: Invalid property name')
   expect(matcherOf('(?i)\\Akettle\\z')('KeTTle')).toBe(true)
 })
 
-test('a value for a meta-schema is an object or a boolean', () => {
+test.each([
+  [String.raw`^\p{Alnum}+$`, 'Oak42', 'p{Alnum}'],
+  [String.raw`^[\p{Punct}\p{Digit}]+\P{Blank}$`, '[4`2]x', '42 '],
+  [String.raw`^\Q1+[a\\E.$`, '1+[a\\b', '11[a\\b'],
+  [String.raw`^a\h\R$`, 'a\t\r\n', 'ahR'],
+  [String.raw`^[\p{L}\_]+$`, 'Köln_', 'p{L}'],
+  [String.raw`^\\p\\Q$`, '\\p\\Q', '\\p'],
+])('the pattern %s means what it does in Java', (pattern, taken, refused) => {
+  expect([taken, refused].map(matcherOf(pattern))).toEqual([true, false])
+})
+
+test('a value for a meta-schema has the keywords of a schema', () => {
   const schema = parse('JSON', open({ a: { $ref: 'http://json-schema.org/draft-07/schema#' } }))
   expect(`${schema.encodeValue({ a: text })}`).toBe('{"a":{"type":"string"}}')
   expect(() => schema.encodeValue({ a: 1 })).toThrow('$.a is 1, which breaks type boolean or object')
+  expect(() => schema.encodeValue({ a: open({ b: { anyOf: [text, { type: 'text' }] } }) })).toThrow(
+    '$.a.properties.b.anyOf[1].type must be one or several of',
+  )
 })
 
 test("a writer's listed values are held against what a reader leaves unevaluated", () => {

@@ -198,16 +198,11 @@ function mapWriter(writeItem: Write): Write {
   }
 }
 
-/** Most values have their keys in the order of the fields, which spares the lookups. */
 function keysChecker(fields: readonly Field[]): (object: JsonObject) => Mismatch | undefined {
-  const names = fields.map(({ name }) => name)
-  const known = new Set(names)
+  const known = new Set(fields.map(({ name }) => name))
   return (object) => {
-    let i = 0
-    for (const key in object) {
-      if (i < names.length && key === names[i]) i++
-      else if (!known.has(key) && Object.hasOwn(object, key) && !isAbsent(object[key])) return hasNoField(key)
-    }
+    for (const key in object)
+      if (!known.has(key) && Object.hasOwn(object, key) && !isAbsent(object[key])) return hasNoField(key)
     return undefined
   }
 }

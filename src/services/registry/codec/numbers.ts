@@ -2,7 +2,7 @@
 import { Digits, digitsOf, withExactNumbers } from '../format/json.ts'
 import { integerOf } from './input.ts'
 
-const SPECIAL_FLOATS: readonly unknown[] = ['NaN', 'Infinity', '-Infinity']
+export const SPECIAL_FLOATS: readonly unknown[] = ['NaN', 'Infinity', '-Infinity']
 const DECIMAL = /^([+-]?\d+)(?:\.(\d+))?(?:e([+-]?\d{1,3}))?$/i
 /** No decimal that we convert has more digits, since the work grows faster than their number. */
 export const DIGITS_MAX = 2000

@@ -5,7 +5,7 @@
 import { isObject, type JsonObject } from '../format/json.ts'
 import { step } from '../format/steps.ts'
 import type { Read } from './input.ts'
-import { type Mismatch, mustBe, type Write } from './mismatch.ts'
+import { type Mismatch, mustBe, WELL_FORMED, type Write } from './mismatch.ts'
 import type { Output } from './output.ts'
 import { ownOf, plainOf } from './plain.ts'
 
@@ -17,11 +17,21 @@ const MAY_NOT_BE_PLAIN = `typeof value === 'object'
   ? value !== null && (value.toJSON !== undefined || Object.getPrototypeOf(value) !== Object.prototype)
   : typeof value === 'function'`
 
+/** Both are expressions of `value` and `output`. `write` gives what a `Write` returns. */
+export interface Usual {
+  readonly test: string
+  readonly write: string
+}
+
 export interface WrittenField {
   readonly name: string
   /** The value may have the field under this name instead. */
   readonly alias?: string | undefined
+  /** The field rules out others, so `checkKeys` sees each object that has it. */
+  readonly isExclusive?: boolean
   readonly write: Write
+  /** It does what `write` does, for the values that pass its test. */
+  readonly usual?: Usual | undefined
   /** Without it, an absent field is not written. */
   readonly writeAbsent?: ((output: Output) => Mismatch | undefined) | undefined
 }
@@ -53,31 +63,43 @@ export function objectReader(fields: readonly { readonly name: string; readonly 
   )
 }
 
-/** The writer takes an object whose keys pass `checkKeys`, and writes its fields in this order. */
+/**
+ * The writer writes an object's fields in this order. Most objects have only such keys, in the same order, and the
+ * others must pass `checkKeys`.
+ */
 export function objectWriter(
   wanted: string,
   fields: readonly WrittenField[],
   checkKeys: (object: JsonObject) => Mismatch | undefined,
 ): Write {
-  const members = fields.map(({ name, alias, writeAbsent }, i) => {
+  const members = fields.map(({ name, alias, usual, writeAbsent }, i) => {
     const orAlias = alias === undefined ? '' : `if (value === undefined) value = ${memberInCode(alias)}`
     return `value = ${memberInCode(name)}; ${orAlias}
-      if (${MAY_NOT_BE_PLAIN}) value = plainOf(value)
-      mismatch = value === undefined ? ${writeAbsent ? `absent${i}(output)` : 'undefined'} : write${i}(value, output)
+      ${usual === undefined ? '' : `if (${usual.test}) mismatch = (${usual.write}); else`} {
+        if (${MAY_NOT_BE_PLAIN}) value = plainOf(value)
+        mismatch = value === undefined ? ${writeAbsent ? `absent${i}(output)` : 'undefined'} : write${i}(value, output)
+      }
       if (mismatch !== undefined) return mismatch.within(${JSON.stringify(name)})`
   })
   const source = `return (object, output) => {
     if (object?.constructor !== Object && !isObject(object)) return mustBe(wanted, object)
     step(${1 + fields.length})
-    let value, mismatch = checkKeys(object)
-    if (mismatch !== undefined) return mismatch
+    let value, mismatch, next = 0
+    for (const key in object) {
+      while (next < names.length && names[next] !== key) next++
+      if (next++ < names.length) continue
+      mismatch = checkKeys(object)
+      if (mismatch !== undefined) return mismatch
+      break
+    }
     output.enter()
     ${members.join('\n')}
     output.depth--
   }`
   const writers = fields.map(({ write }) => write)
   const ofAbsent = fields.map(({ writeAbsent }) => writeAbsent)
-  const helpers = { wanted, checkKeys, isObject, mustBe, step, plainOf, ownOf }
+  const names = fields.filter(({ isExclusive }) => !isExclusive).map(({ name }) => name)
+  const helpers = { names, wanted, checkKeys, isObject, mustBe, WELL_FORMED, step, plainOf, ownOf }
   return compiled(source, { ...helpers, ...numbered('write', writers), ...numbered('absent', ofAbsent) })
 }
 

@@ -3,7 +3,7 @@
 import { isObject, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { counted, step } from '../format/steps.ts'
-import { checkKeywords, isNumber, isSchema } from './keywords.ts'
+import { checkKeywords, isNumber, isSchema, META_REF } from './keywords.ts'
 import {
   ANYTHING,
   HAS_DEFAULT,
@@ -27,6 +27,29 @@ const IN_PLACE = [...REFS, 'allOf', 'anyOf', 'oneOf', 'if', 'dependentSchemas', 
 const OF_DATA = ['enum', 'const', 'default', 'examples']
 const OF_NAMES = ['properties', 'patternProperties', 'definitions', '$defs']
 
+type Target = readonly [json: unknown, home: Document]
+
+/** It has the outermost subschema of each dynamic anchor on the way from the root. A subschema's rules depend on it. */
+class Scope {
+  readonly targets: ReadonlyMap<string, Target>
+  readonly compiled = new Map<unknown, Rules>()
+  readonly #inner = new Map<unknown, Scope>()
+
+  constructor(targets: ReadonlyMap<string, Target> = new Map()) {
+    this.targets = targets
+  }
+
+  /** Returns the scope inside a resource with these anchors. */
+  within(anchors: ReadonlyMap<string, Target> | undefined): Scope {
+    if (anchors === undefined) return this
+    return this.#inner.getOrInsertComputed(anchors, () => {
+      step(10 + anchors.size + this.targets.size)
+      const targets = new Map([...anchors, ...this.targets])
+      return targets.size === this.targets.size ? this : new Scope(targets)
+    })
+  }
+}
+
 export class Document {
   readonly rules: Rules
   readonly #root: unknown
@@ -35,8 +58,10 @@ export class Document {
   /** The subschemas with an id or an anchor, by URI. */
   readonly #identified = new Map<string, unknown>()
   readonly #bases = new Map<unknown, string>()
+  /** The dynamic anchors of each resource, by its base. A `$recursiveAnchor` has the empty name. */
+  readonly #dynamicAnchors = new Map<string, Map<string, Target>>()
   /** It also has the parts of imported documents that only this one uses, so those documents never change. */
-  readonly #compiled = new Map<unknown, Rules>()
+  readonly #scope = new Scope()
 
   constructor(root: unknown, imports: ReadonlyMap<string, Document>, isStrict: boolean) {
     if (!isSchema(root)) invalid('it must be an object, true or false')
@@ -45,7 +70,7 @@ export class Document {
     this.#isStrict = isStrict
     this.#identified.set(NO_BASE, root)
     this.#index(root, NO_BASE)
-    this.rules = this.#compile(root, this)
+    this.rules = this.#compile(root, this, this.#scope)
   }
 
   #index(json: unknown, outer: string): void {
@@ -58,33 +83,39 @@ export class Document {
     if (!this.#identified.has(uri)) this.#identified.set(uri, json)
     for (const anchor of [json.$anchor, json.$dynamicAnchor])
       if (typeof anchor === 'string') this.#identified.set(`${base}#${anchor}`, json)
+    for (const name of [json.$dynamicAnchor, json.$recursiveAnchor === true ? '' : null])
+      if (typeof name === 'string') this.#dynamicAnchors.getOrInsert(base, new Map()).getOrInsert(name, [json, this])
     for (const [key, value] of Object.entries(json))
       if (!OF_DATA.includes(key)) this.#index(OF_NAMES.includes(key) ? Object.values(value ?? {}) : value, base)
   }
 
-  #compile(json: unknown, home: Document): Rules {
+  #compile(json: unknown, home: Document, outer: Scope): Rules {
     // `true` differs from an absent schema in that it evaluates what it allows.
     if (!isObject(json)) return json === true ? {} : json === false ? NOTHING : ANYTHING
     step()
-    const known = home.#compiled.get(json) ?? this.#compiled.get(json)
+    const scope = outer.within(home.#dynamicAnchors.get(home.#bases.get(json) ?? NO_BASE))
+    const known = (scope === this.#scope ? home.#scope.compiled.get(json) : undefined) ?? scope.compiled.get(json)
     if (known !== undefined) return known
     step(10)
     if (this.#isStrict && home === this) checkKeywords(json, this.#root as JsonObject)
     const rules = scalarRules(json)
-    this.#compiled.set(json, rules)
-    const sub = (each: unknown) => this.#compile(each, home)
-    const refs = REFS.map((key) => json[key]).filter((ref) => typeof ref === 'string')
-    const allOf = [...refs.map((ref) => this.#follow(ref, json, home)), ...listOf(json.allOf).map(sub)]
+    scope.compiled.set(json, rules)
+    const sub = (each: unknown) => this.#compile(each, home, scope)
+    const refs = REFS.filter((key) => typeof json[key] === 'string')
+    const allOf = [...refs.map((key) => this.#follow(key, json, home, scope)), ...listOf(json.allOf).map(sub)]
     if (allOf.length > 0) rules.allOf = allOf
     return Object.assign(rules, nestedRules(json, sub, rules))
   }
 
-  #follow(ref: string, from: JsonObject, home: Document): Rules {
-    const [target, document] = home.#find(ref, home.#bases.get(from) ?? NO_BASE)
-    if (target !== undefined) return this.#compile(target, document)
-    // Other validators have the meta-schemas built in. We check only that a value for one is an object or a boolean.
+  #follow(keyword: string, from: JsonObject, home: Document, scope: Scope): Rules {
+    const ref = from[keyword] as string
+    const found = home.#find(ref, home.#bases.get(from) ?? NO_BASE)
+    const anchor = dynamicAnchorOf(keyword, ref, found[0])
+    const [target, document] = (anchor === null ? undefined : scope.targets.get(anchor)) ?? found
+    if (target !== undefined) return this.#compile(target, document, scope)
+    // Other validators have the meta-schemas built in. We check a value for one as we would a schema's keywords.
     if (META_SCHEMA.test(ref)) {
-      const opaque = { keyword: '$ref to a meta-schema', dependsOn: ref }
+      const opaque = { keyword: META_REF, dependsOn: ref }
       return /#./.test(ref) ? { opaque } : { opaque, kinds: ['boolean', 'object'] }
     }
     if (this.#isStrict)
@@ -92,7 +123,7 @@ export class Document {
     return { opaque: { keyword: '$ref', dependsOn: ref } }
   }
 
-  #find(ref: string, base: string): [target: unknown, home: Document] {
+  #find(ref: string, base: string): Target {
     const [path = '', fragment = ''] = ref.split('#')
     const uri = path === '' ? base : absolute(path, base)
     if (this.#identified.has(counted(uri))) return [this.#within(this.#identified.get(uri), fragment), this]
@@ -120,6 +151,14 @@ export class Document {
     }
     return at
   }
+}
+
+/** A dynamic reference is an ordinary one unless its target has the anchor too. */
+function dynamicAnchorOf(keyword: string, ref: string, target: unknown): string | null {
+  if (!isObject(target)) return null
+  if (keyword === '$recursiveRef') return target.$recursiveAnchor === true ? '' : null
+  const name = ref.split('#')[1]
+  return keyword === '$dynamicRef' && name !== undefined && name === target.$dynamicAnchor ? name : null
 }
 
 function scalarRules(json: JsonObject): Rules {

@@ -2,8 +2,10 @@
 //
 // Like Confluent's registry it asks less than the meta-schemas: lists may be empty or repeat a value, and unused
 // definitions are not read.
+import { type Mismatch, mustBe } from '../codec/mismatch.ts'
 import { excerpt, isObject, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
+import { step } from '../format/steps.ts'
 import { parsePattern } from './pattern-syntax.ts'
 import { LIMITS } from './rules.ts'
 
@@ -33,6 +35,39 @@ const KINDS: readonly (readonly [keywords: readonly string[], wanted: string, te
     (value) => isObject(value) && Object.values(value).every(isSchema),
   ],
 ]
+
+/** It is the `opaque` keyword of the rules whose values are schemas themselves. */
+export const META_REF = '$ref to a meta-schema'
+const OF_SUBSCHEMAS = new Set([
+  ...['allOf', 'anyOf', 'oneOf', 'not', 'if', 'then', 'else', 'contains', 'propertyNames'],
+  ...['items', 'prefixItems', 'additionalItems', 'unevaluatedItems', 'additionalProperties', 'unevaluatedProperties'],
+])
+const OF_NAMED_SUBSCHEMAS = new Set(['properties', 'patternProperties', 'definitions', '$defs', 'dependentSchemas'])
+
+/** Checks the keywords of a value that must be a schema, and those of its subschemas. */
+export function mismatchOfSchema(json: unknown): Mismatch | undefined {
+  if (!isObject(json)) return isSchema(json) ? undefined : mustBe('a schema', json)
+  step(20)
+  for (const [keywords, wanted, test] of KINDS)
+    for (const keyword of keywords)
+      if (json[keyword] !== undefined && !test(json[keyword])) return mustBe(wanted, json[keyword]).within(keyword)
+  for (const [keyword, value] of Object.entries(json)) {
+    const isOne = OF_SUBSCHEMAS.has(keyword)
+    if (!isOne && !OF_NAMED_SUBSCHEMAS.has(keyword)) continue
+    const mismatch = isOne && !Array.isArray(value) ? mismatchOfSchema(value) : mismatchOfSchemas(value)
+    if (mismatch !== undefined) return mismatch.within(keyword)
+  }
+  return undefined
+}
+
+function mismatchOfSchemas(schemas: unknown): Mismatch | undefined {
+  if (typeof schemas !== 'object' || schemas === null) return mustBe('an object of schemas', schemas)
+  for (const [key, schema] of Array.isArray(schemas) ? schemas.entries() : Object.entries(schemas)) {
+    const mismatch = mismatchOfSchema(schema)
+    if (mismatch !== undefined) return mismatch.within(key)
+  }
+  return undefined
+}
 
 export function checkKeywords(json: JsonObject, root: JsonObject): void {
   const fail = (keyword: string, wanted: string) =>

@@ -3,6 +3,7 @@
 import { excerpt } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
+import { withoutJava } from './java-patterns.ts'
 
 /** It holds at a position, or does not. */
 export type Condition =
@@ -40,6 +41,8 @@ const ESCAPE =
 const COUNT = /(?:([*+?])|\{(\d+)(,(\d*))?\})(\?)?/
 const OPENING = /\((?:\?(?:<?[=!]|[ims]*-?[ims]*:|<[^>]+>))?/
 const TOKEN = new RegExp(String.raw`${ESCAPE.source}|${COUNT.source}|\[(?:[^\]\\]|\\.)*\]|${OPENING.source}|.`, 'gsu')
+/** A pattern has no escaped backslash after `withoutJava`. */
+const NAMED_CLASS = /\\[pP]/
 /** JavaScript lacks this way to set flags, which the schemas of Java and Python often begin with. */
 const LEADING_FLAGS = /^\(\?([ims]+)\)/
 
@@ -56,9 +59,11 @@ const LINE_EDGES: Readonly<Record<string, string>> = { '^': '(?<!(?-s:.))', $: '
 export function parsePattern(source: string): Pattern {
   step(CHARACTER_STEPS * source.length + UNICODE_CLASS_STEPS * (source.match(/\\p/gi)?.length ?? 0))
   const [leading = '', flags = ''] = LEADING_FLAGS.exec(source) ?? []
-  const rest = source.slice(leading.length)
+  const rest = withoutJava(source.slice(leading.length))
   try {
     compiled(rest, flags)
+    // The older syntax would take a class with a name for letters.
+    for (const [token] of rest.matchAll(TOKEN)) if (NAMED_CLASS.test(token)) new RegExp(token, 'u')
   } catch (error) {
     invalid(`the pattern ${excerpt(source)} cannot be used: ${(error as Error).message.split(': ').at(-1)}`)
   }

@@ -3,12 +3,11 @@
 // The rules of each subschema become a `Check` when a value first reaches them. All checks have one shape, so V8
 // compiles the few methods below once for every schema.
 import { Mismatch, missing } from '../codec/mismatch.ts'
-import { isPlainObject } from '../codec/plain.ts'
 import { Retries } from '../codec/retries.ts'
 import { excerpt, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
-import { type CheckMembers, membersChecker } from './named-members.ts'
+import { META_REF, mismatchOfSchema } from './keywords.ts'
 import { matcherOf } from './pattern.ts'
 import {
   ANYTHING,
@@ -32,7 +31,15 @@ import {
  */
 type Met = (Rules | number)[] | null
 
-interface Member {
+export interface Found {
+  /** The copy has a number beyond the safe integers, or a bigint. */
+  hasLongInteger: boolean
+}
+
+/** It copies a program's value. It returns the copy or a mismatch, or undefined for a value that JSON leaves out. */
+export type Snapshot = (check: Check, value: unknown, depth: number, found: Found) => unknown
+
+export interface Member {
   readonly name: string
   readonly check: Check
   readonly isRequired: boolean
@@ -49,10 +56,6 @@ const OBJECT = bitOf('object')
 /** The keys of a map may be of any number and length. */
 const KEPT_MEMBERS_MAX = 500
 const KEPT_NAME_LENGTH_MAX = 100
-/** Compiling costs as much as checking some dozen objects, and a comparison of schemas checks one. */
-const OBJECTS_BEFORE_COMPILING = 4
-
-const NOT_JSON = () => 'is not JSON as it stands'
 
 export class Validator {
   /** Its owner clears it after each value. */
@@ -88,9 +91,12 @@ export function accepts(rules: Rules, value: unknown): boolean {
   return new Validator().checkOf(rules).of(value, null) === undefined
 }
 
-class Check {
+export class Check {
+  readonly validator: Validator
+  /** These two belong to snapshot.ts, which compiles a function for a check that has seen some objects. */
+  objectCount = 0
+  snapshot: Snapshot | null = null
   readonly #rules: Rules
-  readonly #validator: Validator
   readonly #kinds: number
   readonly #values: Rules['values']
   readonly #multipleOf: Rules['multipleOf']
@@ -105,11 +111,12 @@ class Check {
   /** Most objects of a topic have the same keys in the same order, which spares the lookups. */
   readonly #members: Member[] = []
   readonly #membersByName = new Map<string, Member>()
-  #objectCount = 0
-  #ofNamed: CheckMembers | null = null
-  #namedCount = 0
-  /** An object that `#ofNamed` takes has met all the rules. */
-  #isOnlyNamed = false
+  /** These three spare most scalars all other work. A number at a limit is left to the rules. */
+  readonly #surelyTaken: number
+  readonly #above: number
+  readonly #below: number
+  #itemsAlone: Check | null | undefined
+  #membersAlone: Check | null | undefined
   #required: ReadonlySet<string> | undefined
   #otherItems: Check | undefined
   #matches: ((text: string) => boolean) | undefined
@@ -120,7 +127,7 @@ class Check {
       return limits.length === 0 ? null : limits
     }
     this.#rules = rules
-    this.#validator = validator
+    this.validator = validator
     this.#kinds = (rules.kinds ?? KINDS).reduce((bits, kind) => bits | bitOf(kind), 0)
     this.#values = rules.values
     this.#multipleOf = rules.multipleOf || undefined
@@ -133,31 +140,106 @@ class Check {
     const { allOf, anyOf, oneOf, not, condition, dependencies, opaque } = rules
     this.#isComposed = Boolean(allOf || anyOf || oneOf || not || condition || dependencies || opaque)
     this.#asksWhatIsEvaluated = rules[UNEVALUATED] !== undefined
+    const isOfKinds = !this.#isComposed && !this.#asksWhatIsEvaluated && rules.values === undefined
+    const asksMore = (this.#pattern || this.#ofLength ? STRING : 0) | (this.#multipleOf ? INTEGER | FRACTION : 0)
+    this.#surelyTaken = isOfKinds ? this.#kinds & ~asksMore : 0
+    const boundsOf = (sign: number) => this.#ofNumber?.flatMap((each) => (each.sign === sign ? each.value : [])) ?? []
+    this.#above = Math.max(Number.MIN_SAFE_INTEGER, ...boundsOf(-1))
+    this.#below = Math.min(Number.MAX_SAFE_INTEGER, ...boundsOf(1))
   }
 
-  /**
-   * After a mismatch, `met` may have entries that the caller must drop. With `levels`, the value is a program's. It
-   * then fits only if all of it is JSON as it stands, in fewer levels than that. So most values need no other walk.
-   */
-  of(value: unknown, met: Met, levels = 0): Mismatch | undefined {
+  /** It is the check that an array needs, if that looks at each item once and else only counts them. */
+  get ofItemsAlone(): Check | null {
+    if (this.#itemsAlone === undefined) this.#itemsAlone = this.#byParts(ARRAY)
+    return this.#itemsAlone
+  }
+
+  /** It is the same for an object and its members. */
+  get ofMembersAlone(): Check | null {
+    if (this.#membersAlone === undefined) this.#membersAlone = this.#byParts(OBJECT)
+    return this.#membersAlone
+  }
+
+  /** After a mismatch, `met` may have entries that the caller must drop. */
+  of(value: unknown, met: Met): Mismatch | undefined {
     step(3)
-    if (levels === 1) return new Mismatch(NOT_JSON)
-    const inner = levels === 0 ? 0 : levels - 1
-    if (this.#isOnlyNamed && met === null && typeof value === 'object' && value !== null) {
-      step(this.#namedCount)
-      const ofNamed = this.#ofNamed!(value as JsonObject, inner)
-      if (ofNamed !== null) return ofNamed
+    return met === null && this.#surelyTakes(value) ? undefined : this.#ofAny(value, met)
+  }
+
+  itemAt(index: number): Check {
+    const { items } = this.#rules
+    if (items !== undefined && index < items.first.length) return this.validator.checkOf(items.first[index]!)
+    this.#otherItems ??= this.validator.checkOf(items?.others ?? ANYTHING)
+    return this.#otherItems
+  }
+
+  ofItemCount(value: readonly unknown[], count: number): Mismatch | undefined {
+    return this.#ofItems === null ? undefined : ofLimits(this.#ofItems, count, value)
+  }
+
+  /** Returns null if the name breaks `propertyNames`. */
+  memberAt(position: number, name: string): Member | null {
+    const remembered = position < this.#members.length ? this.#members[position] : undefined
+    return remembered !== undefined && remembered.name === name ? remembered : this.#memberOf(name, position)
+  }
+
+  ofMemberCounts(value: JsonObject, count: number, requiredCount: number): Mismatch | undefined {
+    step(count)
+    this.#required ??= new Set(this.#rules.required)
+    if (requiredCount < this.#required.size) return firstMissing(value, this.#required)
+    return this.#ofProperties === null ? undefined : ofLimits(this.#ofProperties, count, value)
+  }
+
+  /** Returns null unless an object fits that has the required ones of these members, and no others. */
+  namedMembers(): Member[] | null {
+    const { members, propertyNames, required } = this.#rules
+    if (members === undefined || propertyNames !== undefined || this.#ofProperties !== null) return null
+    const { named } = members
+    if (named.size === 0 || named.size > KEPT_MEMBERS_MAX || !new Set(required).isSubsetOf(named)) return null
+    return Array.from(named.keys(), (name, position) => this.memberAt(position, name)!)
+  }
+
+  /** Returns `#surelyTakes` as a condition on a variable. */
+  surelyTakenInCode(value: string): string {
+    const kinds = this.#surelyTaken
+    const isNumber = kinds & FRACTION ? `typeof ${value} === 'number'` : `Number.isInteger(${value})`
+    return [
+      (kinds & STRING) !== 0 && `typeof ${value} === 'string'`,
+      (kinds & INTEGER) !== 0 && `${isNumber} && ${value} > ${this.#above} && ${value} < ${this.#below}`,
+      (kinds & BOOLEAN) !== 0 && `typeof ${value} === 'boolean'`,
+    ].join(' || ')
+  }
+
+  #surelyTakes(value: unknown): boolean {
+    if (typeof value === 'string') return (this.#surelyTaken & STRING) !== 0
+    if (typeof value !== 'number') return typeof value === 'boolean' && (this.#surelyTaken & BOOLEAN) !== 0
+    const isOfKind = (this.#surelyTaken & (Number.isInteger(value) ? INTEGER : FRACTION)) !== 0
+    return isOfKind && value > this.#above && value < this.#below
+  }
+
+  /** Of a union such as "an object or null", only one branch can take this kind. */
+  #byParts(kind: number): Check | null {
+    const { anyOf, oneOf, uniqueItems, contains } = this.#rules
+    const branches = anyOf ?? oneOf
+    const isUnion = branches !== undefined && Object.keys(this.#rules).length === 1 && !this.#asksWhatIsEvaluated
+    if (!isUnion) {
+      const asksMore = this.#isComposed || this.#asksWhatIsEvaluated || this.#values || uniqueItems || contains
+      return asksMore || (this.#kinds & kind) === 0 ? null : this
     }
-    if (levels !== 0 && !isJsonAsItStands(value)) return new Mismatch(NOT_JSON)
+    step(branches.length)
+    const [only, other] = branches.map((each) => this.validator.checkOf(each)).filter((each) => each.#kinds & kind)
+    return only === undefined || other !== undefined || only.#isComposed ? null : only.#byParts(kind)
+  }
+
+  #ofAny(value: unknown, met: Met): Mismatch | undefined {
     const kind = kindBitOf(value)
     if ((this.#kinds & kind) === 0) return breaksKinds(value, this.#rules.kinds!)
     const own = this.#asksWhatIsEvaluated ? [] : met
     let mismatch: Mismatch | undefined
     if (kind === STRING) mismatch = this.#ofString(value as string)
     else if (kind === INTEGER || kind === FRACTION) mismatch = this.#ofNumeric(value as number | bigint)
-    else if (kind === OBJECT)
-      mismatch = this.#looksInside || inner > 0 ? this.#ofObject(value as JsonObject, inner) : undefined
-    else if (kind === ARRAY) mismatch = this.#ofArray(value as unknown[], own, inner)
+    else if (kind === OBJECT) mismatch = this.#looksInside ? this.#ofObject(value as JsonObject) : undefined
+    else if (kind === ARRAY) mismatch = this.#ofArray(value as unknown[], own)
     if (mismatch === undefined && this.#values?.includes(value) === false) return breaksValues(value, this.#values)
     if (this.#isComposed) mismatch ??= this.#ofComposition(value, kind, own)
     return own === null || mismatch !== undefined ? mismatch : this.#conclude(value, kind, own, met)
@@ -173,22 +255,16 @@ class Check {
     const mismatch = this.#ofLength === null ? undefined : ofLimits(this.#ofLength, lengthOf(value), value)
     const pattern = this.#pattern
     if (mismatch !== undefined || pattern === undefined) return mismatch
-    this.#matches ??= this.#validator.matcherOf(pattern)
+    this.#matches ??= this.validator.matcherOf(pattern)
     return this.#matches(value) ? undefined : breaks(value, `pattern ${pattern}`)
   }
 
-  #ofArray(value: readonly unknown[], met: Met, levels: number): Mismatch | undefined {
-    const { items } = this.#rules
-    const ofSize = this.#ofItems === null ? undefined : ofLimits(this.#ofItems, value.length, value)
-    if (ofSize !== undefined) return ofSize
-    if (items !== undefined || levels > 0) {
-      const firstCount = items?.first.length ?? 0
-      this.#otherItems ??= this.#validator.checkOf(items?.others ?? ANYTHING)
-      for (let i = 0; i < value.length; i++) {
-        const check = i < firstCount ? this.#validator.checkOf(items!.first[i]!) : this.#otherItems
-        const mismatch = check.of(value[i], null, levels)
-        if (mismatch !== undefined) return mismatch.within(i)
-      }
+  #ofArray(value: readonly unknown[], met: Met): Mismatch | undefined {
+    const ofCount = this.ofItemCount(value, value.length)
+    if (ofCount !== undefined) return ofCount
+    for (let i = 0; i < value.length && this.#rules.items !== undefined; i++) {
+      const mismatch = this.itemAt(i).of(value[i], null)
+      if (mismatch !== undefined) return mismatch.within(i)
     }
     return this.#rules.uniqueItems || this.#rules.contains ? this.#ofItemsTogether(value, met) : undefined
   }
@@ -208,61 +284,29 @@ class Check {
       : undefined
   }
 
-  #ofObject(value: JsonObject, levels: number): Mismatch | undefined {
-    step(this.#namedCount)
-    const ofNamed = this.#ofNamed === null ? null : this.#ofNamed(value, levels)
-    if (ofNamed !== null) return ofNamed
-
-    const members = this.#members
-    this.#required ??= new Set(this.#rules.required)
-    if (++this.#objectCount === OBJECTS_BEFORE_COMPILING) this.#compileNamed()
+  #ofObject(value: JsonObject): Mismatch | undefined {
     let count = 0
     let requiredCount = 0
     for (const name in value) {
-      const remembered = count < members.length ? members[count] : undefined
-      const member = remembered !== undefined && remembered.name === name ? remembered : this.#memberOf(name, count)
+      const member = this.memberAt(count++, name)
       if (member === null) return hasBadName(name)
-      const mismatch = member.check.of(value[name], null, levels)
+      const mismatch = member.check.of(value[name], null)
       if (mismatch !== undefined) return mismatch.within(name)
       if (member.isRequired) requiredCount++
-      count++
     }
-    step(count)
-    if (requiredCount < this.#required.size) return firstMissing(value, this.#required)
-    return this.#ofProperties === null ? undefined : ofLimits(this.#ofProperties, count, value)
+    return this.ofMemberCounts(value, count, requiredCount)
   }
 
-  /** Does nothing if the rules ask more of an object than that each named member fits. */
-  #compileNamed(): void {
-    const { members, propertyNames } = this.#rules
-    if (members === undefined || members.patterned.size > 0 || propertyNames || this.#ofProperties) return
-    const { named } = members
-    const required = this.#required!
-    const isUsual = named.size > 0 && named.size <= KEPT_MEMBERS_MAX && required.isSubsetOf(named)
-    if (!isUsual || named.keys().some((name) => name in Object.prototype)) return
-    const checkOf = (rules: Rules) => this.#validator.checkOf(rules)
-    this.#ofNamed = membersChecker(
-      Array.from(named, ([name, rules]) => ({
-        name,
-        rules: withoutDetour(rules),
-        check: checkOf(rules),
-        isRequired: required.has(name),
-      })),
-    )
-    this.#namedCount = named.size
-    this.#isOnlyNamed = !this.#isComposed && !this.#values && !this.#asksWhatIsEvaluated
-  }
-
-  /** Returns null if the name breaks `propertyNames`. */
   #memberOf(name: string, position: number): Member | null {
     const { members, propertyNames } = this.#rules
     let member = this.#membersByName.get(name)
     if (member === undefined) {
       if (propertyNames !== undefined && !this.#accepts(propertyNames, name, null)) return null
-      const all = this.#validator.rulesOfMember(members, name)
+      const all = this.validator.rulesOfMember(members, name)
       const check =
-        all.length > 1 ? new Check({ allOf: all }, this.#validator) : this.#validator.checkOf(all[0] ?? ANYTHING)
-      member = { name, check, isRequired: this.#required!.has(name) }
+        all.length > 1 ? new Check({ allOf: all }, this.validator) : this.validator.checkOf(all[0] ?? ANYTHING)
+      this.#required ??= new Set(this.#rules.required)
+      member = { name, check, isRequired: this.#required.has(name) }
       if (name.length > KEPT_NAME_LENGTH_MAX) return member
       if (this.#membersByName.size < KEPT_MEMBERS_MAX) this.#membersByName.set(name, member)
     }
@@ -272,7 +316,7 @@ class Check {
 
   #ofComposition(value: unknown, kind: number, met: Met): Mismatch | undefined {
     const { allOf = [], anyOf, oneOf, not, condition, dependencies, opaque } = this.#rules
-    const validator = this.#validator
+    const validator = this.validator
     for (const rules of allOf) {
       const mismatch = validator.checkOf(rules).of(value, met)
       if (mismatch !== undefined) return mismatch
@@ -290,6 +334,8 @@ class Check {
     }
     if (opaque?.keyword === '$ref')
       invalid(`a value cannot be checked, since the $ref ${opaque.dependsOn} leads nowhere`)
+    // A part of a meta-schema, such as its list of types, may be any kind of value.
+    if (opaque?.keyword === META_REF && this.#rules.kinds !== undefined) return mismatchOfSchema(value)
     if (condition === undefined) return undefined
     return validator.checkOf(this.#accepts(condition.test, value, met) ? condition.met : condition.unmet).of(value, met)
   }
@@ -314,7 +360,7 @@ class Check {
 
   /** After a mismatch, `met` is as it was. The mismatch may be shared, so nothing may be added to its path. */
   #tryOnce(rules: Rules, value: unknown, met: Met): Mismatch | undefined {
-    const results = typeof value === 'object' && value !== null ? this.#validator.retries.of(value) : null
+    const results = typeof value === 'object' && value !== null ? this.validator.retries.of(value) : null
     const known = results?.get(rules)
     if (known instanceof Mismatch) return known
     if (known !== undefined && (known !== null || met === null)) {
@@ -323,7 +369,7 @@ class Check {
       return undefined
     }
     const length = met?.length ?? 0
-    const mismatch = this.#validator.checkOf(rules).of(value, met)
+    const mismatch = this.validator.checkOf(rules).of(value, met)
     if (mismatch !== undefined && met !== null) met.length = length
     results?.set(rules, mismatch ?? met?.slice(length) ?? null)
     return mismatch
@@ -339,7 +385,7 @@ class Check {
       for (const key of Array.isArray(value) ? value.keys() : Object.keys(value as object)) {
         step(all.length)
         if (contained.has(key as number) || all.some((each, i) => this.#evaluates(each, key, i > 0))) continue
-        const mismatch = this.#validator.checkOf(rules).of((value as JsonObject)[key], null)
+        const mismatch = this.validator.checkOf(rules).of((value as JsonObject)[key], null)
         if (mismatch !== undefined) return mismatch.within(key)
       }
     }
@@ -353,7 +399,7 @@ class Check {
     if (isInner && left?.[typeof key === 'number' ? 'items' : 'properties'] !== undefined) return true
     if (typeof key === 'number') return items !== undefined && (key < items.first.length || items.others !== ANYTHING)
     if (members === undefined) return false
-    return members.others !== ANYTHING || members.named.has(key) || this.#validator.declaring(members, key).length > 0
+    return members.others !== ANYTHING || members.named.has(key) || this.validator.declaring(members, key).length > 0
   }
 }
 
@@ -361,19 +407,6 @@ class Check {
 function withoutDetour(rules: Rules): Rules {
   const isDetour = rules.allOf?.length === 1 && Object.keys(rules).length === 1 && rules[UNEVALUATED] === undefined
   return isDetour ? rules.allOf![0]! : rules
-}
-
-/** It looks at one level. */
-function isJsonAsItStands(value: unknown): boolean {
-  if (typeof value !== 'object') return isUsualScalar(value)
-  if (value === null) return true
-  return Array.isArray(value) ? (value as { toJSON?: unknown }).toJSON === undefined : isPlainObject(value)
-}
-
-/** Returns whether `JSON.stringify` prints the value as a scalar that is read back as it is. */
-export function isUsualScalar(value: unknown): boolean {
-  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
-  return typeof value === 'string' || typeof value === 'boolean'
 }
 
 function kindBitOf(value: unknown): number {
@@ -385,7 +418,7 @@ function kindBitOf(value: unknown): number {
 
 function firstMissing(value: JsonObject, required: ReadonlySet<string>): Mismatch {
   step(required.size)
-  return missing().within(required.values().find((name) => !Object.prototype.propertyIsEnumerable.call(value, name))!)
+  return missing().within(required.values().find((name) => !Object.hasOwn(value, name))!)
 }
 
 function ofLimits(limits: readonly Limit[], size: number | bigint, value: unknown): Mismatch | undefined {
@@ -398,7 +431,7 @@ function breaks(value: unknown, rule: string): Mismatch {
   return new Mismatch(() => `is ${excerpt(value)}, which breaks ${rule}`)
 }
 
-function hasBadName(name: string): Mismatch {
+export function hasBadName(name: string): Mismatch {
   return new Mismatch(() => `has the name ${excerpt(name)}, which breaks propertyNames`)
 }
 

@@ -144,3 +144,45 @@ test.each(
   for (const value of valid) expectVerdict(codec, value, true)
   for (const value of invalid) expectVerdict(codec, value, false)
 })
+
+test.each([
+  [{ $dynamicAnchor: 'node' }, { $dynamicRef: '#node' }],
+  [{ $recursiveAnchor: true }, { $recursiveRef: '#' }],
+])('a schema with %j extends a referenced tree at every level', (anchor, ref) => {
+  const tree = parse('JSON', { $id: 'tree.json', ...anchor, properties: { children: { items: ref } } })
+  const named = parse('JSON', { ...anchor, $ref: 'tree.json', required: ['name'] }, { 'tree.json': tree })
+  const withChild = (child: object) => ({ name: 'oak', children: [child] })
+  expectVerdict(named, withChild({ name: 'twig' }), true)
+  expectVerdict(named, withChild({}), false)
+  expectVerdict(tree, withChild({}), true)
+})
+
+test('two uses of one generic list each have their own items', () => {
+  const itemOf = (schema: object) => ({ $defs: { item: { $dynamicAnchor: 'item', ...schema } } })
+  const listOf = (type: string) => ({ $id: `${type}.json`, $ref: 'list.json', ...itemOf({ type }) })
+  const list = { $id: 'list.json', items: { $dynamicRef: '#item' }, ...itemOf({}) }
+  const codec = codecFor({ properties: { names: listOf('string'), sizes: listOf('integer') }, $defs: { list } })
+  expectVerdict(codec, { names: ['oak'], sizes: [1] }, true)
+  expectVerdict(codec, { names: [1] }, false)
+  expectVerdict(codec, { sizes: ['oak'] }, false)
+})
+
+const COUNTED = { properties: { count: { maximum: 1 } } }
+
+test.each([COUNTED, { allOf: [COUNTED] }, { additionalProperties: { maximum: 1 } }])(
+  'a getter is read once for %j',
+  (item) => {
+    const codec = codecFor({ properties: { items: { items: item } } })
+    // Later values take the functions that are compiled for the schema.
+    for (let i = 0; i < 10; i++) {
+      let reads = 0
+      const counting = {
+        get count() {
+          return ++reads
+        },
+      }
+      expect(`${codec.encodeValue({ items: [counting] })}`).toBe('{"items":[{"count":1}]}')
+      expect(reads).toBe(1)
+    }
+  },
+)

@@ -196,12 +196,18 @@ test.each([[['unitPrice']], [['a', 'line_1']], [['a__b']], [['a_']], [['a,b']], 
 )
 
 test.each([Number.NaN, Infinity, -Infinity])('%s in a Value is that number for a program', (value) => {
-  const codec = ODD.schema
-  const payload = oddPayloadOf({ value: { kind: { case: 'numberValue', value } } })
-  expect(codec.decodeValue(payload)).toEqual({ value })
-  expect(hex(codec.encodeValue({ value }))).toBe(hex(payload))
-  // JSON cannot tell this number from a string in a Value, so its text need only be JSON.
-  expect(JSON.parse(codec.decode(payload))).toHaveProperty('value')
+  const fields = { value: { kind: { case: 'numberValue', value } } }
+  expectDelivery(fields, { value })
+  expect(ODD.schema.decode(oddPayloadOf(fields))).toBe(`{"value":{"@number":"${value}"}}`)
+})
+
+test.each([
+  ['@number', 'NaN', '@@number'],
+  ['@@number', 'Infinity', '@@@number'],
+  ['@number', 'seven', '@number'],
+])('a Struct with the only member %s of %s is not taken for a number', (key, text, shownKey) => {
+  const struct = { fields: { [key]: { kind: { case: 'stringValue', value: text } } } }
+  expectDelivery({ value: { kind: { case: 'structValue', value: struct } } }, { value: { [shownKey]: text } })
 })
 
 test('-0 keeps its sign', () => expectDelivery({ real: -0 }, { real: -0 }))

@@ -1,12 +1,12 @@
 // Compiles a Protobuf message to a writer of its JSON and of a program's values. Pure.
 import type { DescMessage } from '@bufbuild/protobuf'
 import { hasNoField, Mismatch, missing, mustBe, type Write } from '../../codec/mismatch.ts'
-import { ByType, objectWriter } from '../../codec/objects.ts'
+import { ByType, objectWriter, type WrittenField } from '../../codec/objects.ts'
 import { isAbsent, ownOf, plainOf } from '../../codec/plain.ts'
 import { excerpt, isObject, type JsonObject } from '../../format/json.ts'
 import { step } from '../../format/steps.ts'
 import { type Element, type Field, hasNull, type Messages, tagOf, Wire } from './fields.ts'
-import { enumWriter, scalarWriter } from './scalars.ts'
+import { enumWriter, scalarWriter, USUAL_SCALARS } from './scalars.ts'
 import { wellKnownWriter } from './well-known.ts'
 
 /** Two spellings of one number would be two keys for a program, and one in the record. */
@@ -37,10 +37,12 @@ export class MessageWriters {
     const written = fields.map((field) => ({
       name: field.name,
       alias: !names.has(field.jsonName) && byKey.get(field.jsonName) === field ? field.jsonName : undefined,
+      isExclusive: field.oneof !== null,
       write: this.#fieldWriter(field),
+      usual: usualInCode(field),
       writeAbsent: field.shape === 'required' ? missing : undefined,
     }))
-    return objectWriter(type.typeName, written, keysChecker(fields, byKey))
+    return objectWriter(type.typeName, written, keysChecker(byKey))
   }
 
   #fieldWriter({ number, element, shape, key, isPacked }: Field): Write {
@@ -68,6 +70,13 @@ export class MessageWriters {
       return write(value, output) ?? (endTag === null ? undefined : void output.varint(endTag))
     }
   }
+}
+
+/** A scalar that is no default has the same binary in each shape of a single field. */
+function usualInCode({ number, element, shape }: Field): WrittenField['usual'] {
+  const isSingleScalar = element.kind === 'scalar' && shape !== 'list' && shape !== 'map'
+  const usual = isSingleScalar ? USUAL_SCALARS[element.name] : undefined
+  return usual && { test: usual.test, write: `output.varint(${tagOf(number, element.wire)}), ${usual.write}` }
 }
 
 /** The binary of a default is all zeros, and that of -0 is not. */
@@ -140,24 +149,14 @@ function mapWriter(number: number, writeKey: Write, writeItem: Write): Write {
   }
 }
 
-/** Most values have their keys in the order of the fields, which spares the lookups. */
-function keysChecker(
-  fields: readonly Field[],
-  byKey: ReadonlyMap<string, Field>,
-): (object: JsonObject) => Mismatch | undefined {
-  const plainNames = fields.filter(({ oneof }) => oneof === null).map(({ name }) => name)
-  const positions = new Map(plainNames.map((name, i) => [name, i]))
+function keysChecker(byKey: ReadonlyMap<string, Field>): (object: JsonObject) => Mismatch | undefined {
   return (object) => {
     let members: Map<string, string> | undefined
-    let next = 0
     for (const key in object) {
-      const position = next < plainNames.length && key === plainNames[next] ? next : positions.get(key)
-      next = (position ?? next - 1) + 1
-      if (position !== undefined) continue
-
+      const field = byKey.get(key)
+      if (key === field?.name && field.oneof === null) continue
       const value = object[key]
       if (isAbsent(value) || !Object.hasOwn(object, key)) continue
-      const field = byKey.get(key)
       if (field === undefined) return hasNoField(key)
       if (key !== field.name && !isAbsent(ownOf(object, field.name))) return hasBoth(key, field.name, 'one field')
       if (field.oneof === null || (value === null && !hasNull(field.element))) continue

@@ -4,6 +4,7 @@ import type { DescEnum } from '@bufbuild/protobuf'
 import { type Form, type Input, integerOf, type Read } from '../../codec/input.ts'
 import { mustBe, WELL_FORMED, type Write } from '../../codec/mismatch.ts'
 import { decimalOf, doubleOf, exactInteger, isWithinFloat, printable } from '../../codec/numbers.ts'
+import type { Usual } from '../../codec/objects.ts'
 import type { Output } from '../../codec/output.ts'
 import { isBytes } from '../../codec/plain.ts'
 import { Digits } from '../../format/json.ts'
@@ -129,6 +130,26 @@ const WRITERS: Readonly<Record<ScalarName, Write>> = {
     const start = output.openSized()
     output.encoded(value, 'base64')
     return void output.closeSized(start, 1)
+  },
+}
+
+const POSITIVE_INT32 = {
+  test: `typeof value === 'number' && value === (value | 0) && value > 0`,
+  write: 'output.varint(value)',
+}
+const POSITIVE_INT64 = { test: 'Number.isSafeInteger(value) && value > 0', write: 'output.varint(value)' }
+
+/** The most common values, which a message's own function writes without a call of their writer. None is a default. */
+export const USUAL_SCALARS: Readonly<Partial<Record<ScalarName, Usual>>> = {
+  bool: { test: 'value === true', write: 'output.byte(1)' },
+  int32: POSITIVE_INT32,
+  uint32: POSITIVE_INT32,
+  int64: POSITIVE_INT64,
+  uint64: POSITIVE_INT64,
+  double: { test: `typeof value === 'number' && value !== 0`, write: 'output.double(value)' },
+  string: {
+    test: `typeof value === 'string' && value !== ''`,
+    write: 'output.sizedUtf8(value, 1) ? undefined : mustBe(WELL_FORMED, value)',
   },
 }
 

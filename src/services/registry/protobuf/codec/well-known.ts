@@ -5,6 +5,7 @@
 import type { DescField, DescMessage, Registry } from '@bufbuild/protobuf'
 import type { Input, Read } from '../../codec/input.ts'
 import { hasNoField, Mismatch, mustBe, type Write } from '../../codec/mismatch.ts'
+import { SPECIAL_FLOATS } from '../../codec/numbers.ts'
 import { bytesOf, type Output } from '../../codec/output.ts'
 import { isAbsent, isBytes, plainOf } from '../../codec/plain.ts'
 import { timeOf, timeText } from '../../codec/times.ts'
@@ -79,18 +80,30 @@ const FIELD_MASK: JsonForm = {
 const VALUE: JsonForm = {
   fields:
     'enum null_value, double number_value, string string_value, bool bool_value, message struct_value, message list_value',
-  show: (message) => message.string_value ?? Object.values(message)[0] ?? null,
+  show(message) {
+    const { number_value: number, struct_value: struct } = message
+    if (typeof number === 'string') return { '@number': number }
+    const key = numberKeyOf(struct)
+    if (key !== undefined) return { [`@${key}`]: (struct as JsonObject)[key] }
+    return message.string_value ?? Object.values(message)[0] ?? null
+  },
   take(value) {
     if (typeof value === 'symbol' || isBytes(value)) return mustBe('a value of JSON', value)
     if (value === null) return { null_value: null }
     if (typeof value === 'string') return { string_value: value }
     if (typeof value === 'boolean') return { bool_value: value }
-    return Array.isArray(value)
-      ? { list_value: value }
-      : isObject(value)
-        ? { struct_value: value }
-        : { number_value: value }
+    if (!isObject(value)) return Array.isArray(value) ? { list_value: value } : { number_value: value }
+    const key = numberKeyOf(value)
+    if (key === undefined) return { struct_value: value }
+    return key === '@number' ? { number_value: value[key] } : { struct_value: { [key.slice(1)]: value[key] } }
   },
+}
+
+/** JSON has a number that is not finite as `{"@number":"NaN"}`. A Struct that looks like that gets another @. */
+function numberKeyOf(object: unknown): string | undefined {
+  const [key, other] = isObject(object) ? Object.keys(object) : []
+  const isOne = key !== undefined && other === undefined && /^@+number$/.test(key)
+  return isOne && SPECIAL_FLOATS.includes((object as JsonObject)[key]) ? key : undefined
 }
 
 /** The form is that of the message's only field. Null would leave that out. */
