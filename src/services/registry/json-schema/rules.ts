@@ -1,4 +1,5 @@
 // A JSON Schema of any draft as a graph of its assertions, without annotations. Pure.
+import { decimalOf, rescaled } from '../codec/numbers.ts'
 import { digitsOf, printJson, withSortedKeys } from '../format/json.ts'
 import { step } from '../format/steps.ts'
 
@@ -104,11 +105,22 @@ export function limitText({ name, exact, isExclusive }: Limit): string {
   return `${isExclusive ? name.replace('m', 'exclusiveM') : name} ${exact}`
 }
 
-/** Decimal fractions are not exact in binary, so the quotient is rounded. */
+/** A fraction counts as the digits that it is printed with, so 0.3 is a multiple of 0.1. */
 export function isMultiple(value: number | bigint, of: number | bigint): boolean {
-  if (kindOf(of) !== 'integer') return Number.isInteger(Number((Number(value) / Number(of)).toPrecision(15)))
-  if (typeof value === 'number' && typeof of === 'number') return value % of === 0
-  return kindOf(value) === 'integer' && BigInt(value) % BigInt(of) === 0n
+  const millionths = millionthsOf(value) % millionthsOf(of)
+  if (!Number.isNaN(millionths)) return millionths === 0
+  const dividend = decimalOf(`${value}`)
+  const divisor = decimalOf(`${of}`)
+  if (dividend === null || divisor === null || divisor.unscaled === 0n) return false
+  const scale = Math.max(dividend.scale, divisor.scale)
+  step(20 + Math.abs(dividend.scale - divisor.scale))
+  return rescaled(dividend, scale)! % rescaled(divisor, scale)! === 0n
+}
+
+/** Returns NaN unless that is an integer of 15 digits at most. It spares most numbers the bigints. */
+function millionthsOf(value: number | bigint): number {
+  const millionths = Math.round(Number(value) * 1e6)
+  return Math.abs(millionths) < 1e15 && millionths / 1e6 === Number(value) ? millionths : Number.NaN
 }
 
 /** Equal JSON values have the same key. */

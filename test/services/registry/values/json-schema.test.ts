@@ -186,3 +186,14 @@ test.each([COUNTED, { allOf: [COUNTED] }, { additionalProperties: { maximum: 1 }
     }
   },
 )
+
+test.each([
+  [0.01, [19.99, -0.07, 0, 123_456_789_012.34], [19.995, 0.1 + 0.2]],
+  [0.25, [8.75], [8.750_000_000_000_01]],
+  [1e-8, [3e-8, 12_391_239_123], [1.5e-8]],
+  [0.3, [0.9], [1e15]],
+])('multipleOf %d goes by decimal digits', (multipleOf, valid, invalid) => {
+  const codec = codecFor({ multipleOf })
+  for (const value of valid) expectVerdict(codec, value, true)
+  for (const value of invalid) expectVerdict(codec, value, false)
+})
