@@ -41,6 +41,8 @@ export type Decode = (topic: string, record: LogRecord) => unknown
 const UTF_8 = new TextDecoder('utf-8', { fatal: true })
 
 const LOSING = [isMap, isSet, isPromise, isNativeError, isRegExp, isAnyArrayBuffer]
+/** It ends the walk through a value with a circle, which `JSON.stringify` then names. */
+const USUAL_DEPTH_MAX = 100
 
 /** @internal Returns null without the option. */
 export function jsonDecoderOf({ json = false, schema }: Partial<JsonOptions> & { schema?: unknown }): Decode | null {
@@ -65,13 +67,31 @@ export function jsonDecoderOf({ json = false, schema }: Partial<JsonOptions> & {
 /** @internal With a function, the encoder also refuses a value that its consumers would. */
 export function jsonEncoderOf(json: JsonOptions['json']): (value: unknown) => string {
   return (value) => {
-    const text = JSON.stringify(value, refuseLosses)
+    const text = isUsual(value, 0) ? JSON.stringify(value) : JSON.stringify(value, refuseLosses)
     if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
     const checked = typeof json === 'function' ? json(parseExactly(text)) : null
     if (!isPromise(checked)) return text
     checked.catch(() => undefined)
     throw new TypeError("a send cannot wait for the topic's json function, so that must not be async")
   }
+}
+
+/** Returns true only for a value that `refuseLosses` leaves alone. A replacer makes `JSON.stringify` far slower. */
+function isUsual(value: unknown, depth: number): boolean {
+  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
+  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean' || value === undefined
+  if (value === null) return true
+  if (depth === USUAL_DEPTH_MAX) return false
+  const { toJSON } = value as { toJSON?: unknown }
+  if (toJSON !== undefined) return toJSON === Date.prototype.toJSON && isDate(value) && !Number.isNaN(value.getTime())
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) if (!isUsual(value[i], depth + 1)) return false
+    return true
+  }
+  // This is much quicker than asking for each class of `LOSING`.
+  if (value.constructor !== Object && Object.prototype.toString.call(value) !== '[object Object]') return false
+  for (const name in value) if (!isUsual((value as Record<string, unknown>)[name], depth + 1)) return false
+  return true
 }
 
 /**
