@@ -3,14 +3,16 @@
 import { formatAddress } from '../../base/config/listeners.ts'
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { DESCRIBE_SHARDS } from '../../base/model/private-calls.ts'
 import { describeLogDirsApi } from '../../base/wire/generated/35-describe-log-dirs.ts'
 import { configsOf } from '../../client/admin/configs.ts'
 import { requireClusterRights } from '../../client/admin/health/rights.ts'
+import { callBroker } from '../../client/admin/private-calls.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { describeBrokers, unknownOf } from '../../client/routing/brokers.ts'
 import type { Link } from './broker-link.ts'
 import { BadRequest, type Query } from './query.ts'
-import type { BrokerResponse, ConfigRow, DiskRow } from './responses.ts'
+import type { BrokerResponse, ConfigRow, DiskRow, ShardsResponse } from './responses.ts'
 import { configRowsOf } from './topics.ts'
 
 export async function brokerOf({ client, cluster }: Link, query: Query): Promise<BrokerResponse> {
@@ -21,6 +23,16 @@ export async function brokerOf({ client, cluster }: Link, query: Query): Promise
   const broker = { node, address: formatAddress(address), rack, isFenced }
   if (Array.isArray(disks)) return { ...broker, disks, problems: [] }
   return { ...broker, disks: null, problems: [`the disks of broker ${node} are unknown: ${disks.unknown}`] }
+}
+
+export async function brokerShardsOf({ client, cluster }: Link, query: Query): Promise<ShardsResponse> {
+  await requireClusterRights(client, [Operation.Describe])
+  const address = await registrationOf(client, query)
+  const request = (broker: Client) => callBroker(broker, DESCRIBE_SHARDS, {})
+  const report = await cluster.call(address.brokerId, request, { address }).catch(unknownOf)
+  if (report && 'threads' in report) return { report, problem: null }
+  const why = report?.unknown ?? 'it reports none'
+  return { report: null, problem: `the shards of broker ${address.brokerId} are unknown: ${why}` }
 }
 
 export async function brokerConfigsOf({ client, cluster }: Link, query: Query): Promise<ConfigRow[]> {

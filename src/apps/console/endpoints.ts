@@ -6,7 +6,7 @@ import { requireClusterRights } from '../../client/admin/health/rights.ts'
 import { hotSpotsOf } from '../../client/admin/hot-keys.ts'
 import type { ConsoleNode } from '../../server/broker/http/console-node.ts'
 import type { Link } from './broker-link.ts'
-import { brokerConfigsOf, brokerOf } from './brokers.ts'
+import { brokerConfigsOf, brokerOf, brokerShardsOf } from './brokers.ts'
 import { CONSOLE_FEATURES } from './features.ts'
 import { groupOf, groupsOf } from './groups.ts'
 import { clusterLoadOf, clusterTrafficOf, loadOf } from './load.ts'
@@ -41,6 +41,7 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   traffic: clusterTrafficOf,
   broker: brokerOf,
   'broker-configs': brokerConfigsOf,
+  'broker-shards': brokerShardsOf,
   users: userPage,
   acls: aclPage,
   quotas: quotaPage,

@@ -1,6 +1,6 @@
 // The JSON responses of the console's HTTP API. This file has only types, because the page is compiled without Node.
 
-import type { TrafficReport } from '../../base/model/private-calls.ts'
+import type { ShardsReport, TrafficReport } from '../../base/model/private-calls.ts'
 import type { ShownBytes } from '../../base/model/shown-bytes.ts'
 import type { Status as ClusterStatus } from '../../client/admin/health/report.ts'
 import type { ParentWait } from '../../client/admin/parent-wait.ts'
@@ -80,6 +80,12 @@ export interface BrokerResponse {
   /** It is null if the broker does not respond. */
   readonly disks: readonly DiskRow[] | null
   readonly problems: readonly string[]
+}
+
+/** Where `report` is null, `problem` says why. */
+export interface ShardsResponse {
+  readonly report: ShardsReport | null
+  readonly problem: string | null
 }
 
 /** A log directory. Its numbers are null if it has failed. */

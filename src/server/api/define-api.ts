@@ -10,7 +10,7 @@ import type { Caller } from '../../base/model/caller.ts'
 import type { DamageReport, LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import type { LinkReport } from '../../base/model/health/links.ts'
-import type { RankedTraffic, RelocationReport, RelocationState } from '../../base/model/private-calls.ts'
+import type { RankedTraffic, RelocationReport, RelocationState, ShardTime } from '../../base/model/private-calls.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { NodeLoad } from '../../base/observe/load.ts'
 import type { LogLevel } from '../../base/observe/log.ts'
@@ -192,6 +192,7 @@ export interface ControlContext extends RequestContext {
   load(): NodeLoad | null
   /** Resolves to the totals since the node's start. A topic without traffic is left out. */
   topicTraffic(): Promise<readonly RankedTraffic[]>
+  shardTimes(): readonly ShardTime[]
   readonly features: readonly ApiFeature<ControlContext>[]
   queueNotices(): Promise<readonly QueueNotice[]>
   /** It is missing on a node that is only a controller. */

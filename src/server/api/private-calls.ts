@@ -10,6 +10,7 @@ import {
   DESCRIBE_LINKS,
   DESCRIBE_RELOCATIONS,
   DESCRIBE_RIGHTS,
+  DESCRIBE_SHARDS,
   DESCRIBE_TRAFFIC,
   DESCRIBE_VERDICTS,
   NO_RELOCATIONS,
@@ -40,6 +41,11 @@ const OWN_CALLS = [
   atBroker(SEES_ALL_TRANSACTIONS, async (_, context) => seesAllTransactions(context)),
   atBroker(DESCRIBE_LINKS, (_, context) => context.links()),
   atBroker(DESCRIBE_TRAFFIC, (_, context) => describeTraffic(context)),
+  atBroker(DESCRIBE_SHARDS, async (_, context) => {
+    const load = context.load()
+    if (load === null) throw new Error('this node is not a broker')
+    return { startedAtMs: load.startedAtMs, atMs: load.atMs, threads: context.shardTimes() }
+  }),
   atBroker(DESCRIBE_VERDICTS, (_, context) => describeVerdicts(context)),
   atBroker(DESCRIBE_RELOCATIONS, async (_, { relocations, strays, nodeId }) => {
     const report = (await relocations?.report()) ?? { ...NO_RELOCATIONS, nodeId }

@@ -120,6 +120,8 @@ test("one node shows another's load, disks and configs, without secrets", async 
   const { disks } = (await bob('broker?node=3')).body
   expect(disks).toMatchObject([{ path: cluster.dataOf(3), hasFailed: false }])
   expect(Math.min(disks[0].bytes, disks[0].replicas, disks[0].usableBytes)).toBeGreaterThan(0)
+  const { report } = (await bob('broker-shards?node=3')).body
+  expect(report.threads[0]).toMatchObject({ shard: 0, thread: 'shard', ranMs: expect.toSatisfy((ms) => ms > 0) })
   const configs = (await admin('broker-configs?node=3')).body as ConfigRow[]
   expect(configs.find(({ name }) => name === 'node.id')).toMatchObject({ value: '3', source: 'server.properties' })
   expect(configs.find(({ name }) => name === 'sasl.jaas.config')).toMatchObject({ value: null, isSensitive: true })
@@ -148,6 +150,7 @@ test('every endpoint is denied to a user without the right to it', async () => {
     'cluster-load',
     'traffic',
     'broker?node=2',
+    'broker-shards?node=2',
     'users',
     'acls',
     'topic?topic=other',

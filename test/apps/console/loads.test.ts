@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { latencyOf, lineOf, rateOf } from '../../../src/apps/console/page/cluster/loads.ts'
+import { latencyOf, lineOf, rateOf, shareOf } from '../../../src/apps/console/page/cluster/loads.ts'
 import { topicRates } from '../../../src/apps/console/page/cluster/topic-rates.ts'
 import { Samples } from '../../../src/apps/console/page/samples.ts'
 import type { ClusterLoad, ClusterTraffic, Load } from '../../../src/apps/console/responses.ts'
@@ -73,4 +73,14 @@ test('old traffic is no rate: not after a gap, a restart, or an entry into a sho
   expect(ratesOf([null], later)).toEqual([])
   expect(ratesOf([report(0, {}, { startedAtMs: 0 })], later)).toEqual([])
   expect(ratesOf([report(0, { b: 1 }, { isComplete: false })], later)).toEqual([])
+})
+
+test("a shard's busy share is unknown across a restart of the broker or of its thread", () => {
+  const report = (atMs: number, ranMs: number, startedAtMs = 1) => ({
+    startedAtMs,
+    atMs,
+    threads: [{ shard: 1, thread: 'shard', ranMs, waitedMs: 0 }],
+  })
+  const since = (now: ReturnType<typeof report>) => shareOf(report(1000, 800), now, now.threads[0]!, 'ranMs')
+  expect([report(3000, 1300), report(3000, 100), report(3000, 1300, 2)].map(since)).toEqual([0.25, null, null])
 })

@@ -198,6 +198,7 @@ export async function controlContext(
     describeLogDirs: async () => [],
     load: () => null,
     topicTraffic: async () => [],
+    shardTimes: () => [],
     features: [],
     queueNotices: async () => [],
     links: async () => NO_LINKS,

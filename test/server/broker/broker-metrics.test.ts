@@ -25,6 +25,7 @@ test('counters, gauges and histograms, each with its type', async () => {
     'millrace_connections{listener="INSIDE",shard="0"} 0',
   ])
   expect(linesOf(text, 'millrace_requests_in_flight')).toEqual(['millrace_requests_in_flight{shard="0"} 3'])
+  expect(text).toContain('millrace_shard_busy_seconds_total{shard="0",thread="shard"} 1.5\n')
   expect(linesOf(text, 'millrace_retention_held')).toEqual(['millrace_retention_held{shard="0"} 1'])
   expect(linesOf(text, 'millrace_disk_full')).toEqual(['millrace_disk_full{shard="0"} 0'])
   expect(linesOf(text, 'millrace_open_transaction_seconds')).toEqual([

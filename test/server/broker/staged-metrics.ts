@@ -80,7 +80,12 @@ export function stage({ shards = [shardWith({})], ...options }: StageOptions = {
     nodeId: 1,
     topicTraffic: async () => [],
     topicsShownMax: 4,
-    shards: () => shards.flatMap((shared, index) => ({ index, shared })),
+    shards: () =>
+      shards.flatMap((shared, index) => ({
+        index,
+        shared,
+        threadTimes: () => new Map([[0, { shard: index, thread: 'shard', ranMs: 1500, waitedMs: 20 }]]),
+      })),
     groupSizesMax: 2,
     groupLagsMax: 3,
     groupLagSumsMax: 3,

@@ -9,6 +9,7 @@ import type { Env } from '../../../base/lib/env.ts'
 import type { Calls } from '../../../base/lib/thread-calls.ts'
 import { NO_DAMAGE } from '../../../base/model/damage.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import type { ShardTime } from '../../../base/model/private-calls.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
 import type { ApiError } from '../../../cluster/controller/commands.ts'
 import { type Allocate, isStaleProducerId, ProducerIdPool } from '../../../cluster/controller/producer-id-pool.ts'
@@ -27,7 +28,7 @@ import type { ControlPlane } from './control-plane.ts'
 
 /** The queries that admin requests send to the shards. */
 interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLosses' | 'topicTraffic'> {
-  readonly all: readonly { feature<Api>(name: string): Calls<Api> }[]
+  readonly all: readonly { feature<Api>(name: string): Calls<Api>; threadTimes(): Map<number, ShardTime> }[]
   readonly fullShards: Iterable<number>
   connections(): Promise<ConnectionList[]>
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
@@ -106,6 +107,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     clockJumpMs: options.clockJumpMs,
     logLevel: options.logLevel,
     load: options.load,
+    shardTimes: () => shards?.all.flatMap((shard) => [...shard.threadTimes().values()]) ?? [],
     topicTraffic: async () => (await shards?.topicTraffic()) ?? [],
     relocations: options.relocations,
     strays: options.strays,

@@ -9,7 +9,7 @@ import type { Calls } from '../../../base/lib/thread-calls.ts'
 import { nextTurn } from '../../../base/lib/timers.ts'
 import { within } from '../../../base/lib/within.ts'
 import { errorName } from '../../../base/model/error-codes.ts'
-import type { RankedTraffic } from '../../../base/model/private-calls.ts'
+import type { RankedTraffic, ShardTime } from '../../../base/model/private-calls.ts'
 import { REBALANCE_CAUSES } from '../../../base/model/rebalance-causes.ts'
 import { ACKNOWLEDGE_TYPES, COUNTER, type CounterName, type Counters } from '../../../base/observe/counters.ts'
 import { ErrorCounts } from '../../../base/observe/error-counts.ts'
@@ -21,6 +21,7 @@ import type { ShardState } from '../../shard/reports/shard-state.ts'
 import type { FeatureService } from '../control-feature.ts'
 import type { ShardApi } from '../threads/thread-apis.ts'
 import { clientMetrics } from './client-metrics.ts'
+import { EXPORTED_COUNTERS } from './exported-counters.ts'
 import { lagMetrics, memberMetrics } from './lag-metrics.ts'
 import { type LeaderMetricsOptions, leaderMetrics } from './leader-metrics.ts'
 import { offsetMetrics } from './offset-metrics.ts'
@@ -29,9 +30,9 @@ import { queueMetrics } from './queue-metrics.ts'
 import type { QuorumMetrics } from './quorum-metrics.ts'
 import { type TopicMetricsOptions, topicMetrics } from './topic-metrics.ts'
 
-/** `failure` is null while the directory is online. */
 const COLLECT_ATTEMPTS_MAX = 10
 
+/** `failure` is null while the directory is online. */
 type LogDirectory = { readonly path: string; readonly failure: Error | null }
 type Shard = Pick<
   Calls<ShardApi>,
@@ -41,7 +42,11 @@ type Shard = Pick<
 export interface BrokerMetricsOptions extends TopicMetricsOptions, LeaderMetricsOptions {
   readonly clusterId: string
   /** Returns the shards that run at this moment. */
-  readonly shards: () => readonly { readonly index: number; readonly shared: Shard }[]
+  readonly shards: () => readonly {
+    readonly index: number
+    readonly shared: Shard
+    threadTimes(): Map<number, ShardTime>
+  }[]
   /** See `NodeTraffic.collect`. */
   readonly topicTraffic: () => Promise<readonly RankedTraffic[]>
   /** The counters and histograms of each shard that the node may have. */
@@ -66,118 +71,6 @@ export interface BrokerMetricsOptions extends TopicMetricsOptions, LeaderMetrics
   readonly security?: () => Family[]
   readonly features?: readonly Pick<FeatureService, 'metrics'>[]
 }
-
-/** The counters that are exported, each with one sample for each shard. */
-const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] = [
-  ['tooOldRequests', 'too_old_requests_total', 'Requests in a version that is too old to be served.'],
-  ['clientReceivedBytes', 'received_bytes_total', 'Bytes received from clients, without replication.'],
-  ['clientSentBytes', 'sent_bytes_total', 'Bytes sent to clients, without replication.'],
-  ['consumedBytes', 'consumed_bytes_total', 'Bytes of batches sent to consumers.'],
-  ['replicationSentBytes', 'replication_sent_bytes_total', 'Bytes of batches sent to followers.'],
-  ['replicationReceivedBytes', 'replication_received_bytes_total', 'Bytes of batches fetched from leaders.'],
-  ['sendfileBytes', 'sendfile_bytes_total', 'Bytes sent with sendfile (zero-copy), also to followers.'],
-  ['coldReads', 'cold_reads_total', 'Fetch responses that missed the page cache, and waited for the disk.'],
-  ['coldReadBytes', 'cold_read_bytes_total', 'Bytes read from disk for consumers that lag behind the page cache.'],
-  ['appendedBatches', 'appended_batches_total', 'Record batches appended to partition logs.'],
-  ['appendedRecords', 'appended_records_total', 'Records appended to partition logs.'],
-  ['appendedBytes', 'appended_bytes_total', 'Bytes of record batches appended to partition logs.'],
-  [
-    'misplacedBatches',
-    'misplaced_batches_total',
-    'Record batches that a grown topic refused, because their keys belong in other partitions.',
-  ],
-  [
-    'relayedBatches',
-    'relayed_batches_total',
-    'Record batches of producers without idempotence that a grown topic passed on to the partitions of their keys.',
-  ],
-  [
-    'forgottenProducers',
-    'producers_forgotten_total',
-    'Producers that a partition forgot at a limit, before they expired.',
-  ],
-  [
-    'forgottenProducerBatches',
-    'producers_refused_batches_total',
-    'Record batches that were refused, because they may be retries of a forgotten producer.',
-  ],
-  ['fetchedMemoryBytes', 'fetched_memory_bytes_total', 'Bytes of record batches fetched from memory.'],
-  ['fetchedFileBytes', 'fetched_file_bytes_total', 'Bytes of record batches fetched from segment files.'],
-  [
-    'throttledSentBytes',
-    'throttled_sent_bytes_total',
-    'Bytes sent to followers under leader.replication.throttled.rate.',
-  ],
-  [
-    'throttledReceivedBytes',
-    'throttled_received_bytes_total',
-    'Bytes fetched from leaders under follower.replication.throttled.rate.',
-  ],
-  ['isrShrinks', 'isr_shrinks_total', 'Followers that left the ISR of a led partition.'],
-  ['isrExpansions', 'isr_expansions_total', 'Followers that joined the ISR of a led partition.'],
-  [
-    'droppedRecords',
-    'dropped_records_total',
-    'Possibly acknowledged records that were truncated because a new leader lacks them.',
-  ],
-  [
-    'journalGroups',
-    'journal_groups_total',
-    'Journal writes. Each, with its fsync, covers all partitions of the shard.',
-  ],
-  ['journalBytes', 'journal_bytes_total', 'Bytes written to the journal.'],
-  ['drainedBytes', 'drained_bytes_total', 'Bytes drained from memory to segment files.'],
-  [
-    'directBytes',
-    'direct_bytes_total',
-    'Bytes written to segment files without the journal: topics with millrace.durability=os, and batches that are written once.',
-  ],
-  ['uncachedBytes', 'uncached_bytes_total', 'Bytes written to segment files bypassing the page cache.'],
-  [
-    'streamSyncs',
-    'stream_syncs_total',
-    'Times that the batches of a durable partition were written once, each with an fsync of its segment.',
-  ],
-  [
-    'carriedBytes',
-    'carried_bytes_total',
-    'Bytes rewritten into the journal instead of being drained to segment files.',
-  ],
-  ['checkpoints', 'checkpoints_total', 'Checkpoints written.'],
-  ['checkpointBytes', 'checkpoint_bytes_total', 'Bytes of checkpoints written.'],
-  ['retentionSegments', 'retention_deleted_segments_total', 'Segments deleted by retention.'],
-  ['retentionBytes', 'retention_deleted_bytes_total', 'Bytes of segments deleted by retention.'],
-  [
-    'unreadBytes',
-    'unread_deleted_bytes_total',
-    'Bytes that retention or compaction deleted unread, because a retention hold reached its limit.',
-  ],
-  ['scrubbedBytes', 'scrubbed_bytes_total', 'Bytes of segments whose checksums the scrubber verified.'],
-  [
-    'damagedSegments',
-    'damaged_segments_total',
-    'Corrupt segments found. A replica that starts damaged counts as one at least.',
-  ],
-  ['repairedSegments', 'repaired_segments_total', 'Corrupt segments that were repaired, and lack no records.'],
-  ['cleanedLogs', 'cleaner_passes_total', 'Compaction passes of the log cleaner, each over one partition.'],
-  ['cleanerReadBytes', 'cleaner_read_bytes_total', 'Bytes read by the log cleaner.'],
-  ['cleanerWrittenBytes', 'cleaner_written_bytes_total', 'Bytes written by the log cleaner.'],
-  ['partitionsMoved', 'moved_partitions_total', 'Partitions that the shard has given to other shards.'],
-  ['ticks', 'event_loop_ticks_total', "Iterations (ticks) of the shard's event loop."],
-  ['shareAcquiredRecords', 'share_acquired_records_total', 'Records delivered to members of share groups.'],
-  ['shareRedeliveries', 'share_redeliveries_total', 'Records delivered to a share group again.'],
-  [
-    'shareLockTimeouts',
-    'share_lock_timeouts_total',
-    'Records whose acquisition lock ended before they were acknowledged.',
-  ],
-  ['shareDeadLetters', 'share_dead_letters_total', 'Records appended to a dead-letter topic.'],
-  [
-    'shareLostRecords',
-    'share_lost_records_total',
-    'Offsets that retention, DeleteRecords or compaction removed before a share group had settled them.',
-  ],
-]
 
 const API_NAMES: ReadonlyMap<number, string> = new Map(apis.map(({ key, name }) => [key, name]))
 
@@ -214,6 +107,7 @@ export class BrokerMetrics {
     return [
       ...this.#counted(),
       ...this.#times(),
+      ...this.#threadTimes(),
       this.#errors(),
       ...this.#gauges(states),
       this.#directories(),
@@ -300,7 +194,7 @@ export class BrokerMetrics {
     const samplesOf = (counted: CounterName) =>
       snapshots.map((each, shard) => ({ labels: { shard }, value: each[counted] }))
     return [
-      ...COUNTED.map(([counted, name, help]) => counter(name, help, samplesOf(counted))),
+      ...EXPORTED_COUNTERS.map(([counted, name, help]) => counter(name, help, samplesOf(counted))),
       counter(
         'group_rebalances_total',
         'Completed rebalances of the groups that this broker coordinates, by their first cause.',
@@ -351,6 +245,24 @@ export class BrokerMetrics {
         stagesOf().map(({ stage, api, histogram: place }) => ({ labels: { api, stage }, ...of(place) })),
       ),
       histogram('journal_sync_seconds', 'Time of a journal write and its fsync.', [of(HISTOGRAM.journalSync)]),
+    ]
+  }
+
+  #threadTimes(): Family[] {
+    const threads = this.#options.shards().flatMap((shard) => [...shard.threadTimes().values()])
+    const samplesOf = (time: 'ranMs' | 'waitedMs') =>
+      threads.map((each) => ({ labels: { shard: each.shard, thread: each.thread }, value: each[time] / 1000 }))
+    return [
+      counter(
+        'shard_busy_seconds_total',
+        "CPU time of the shard's own thread, and of those that compute for it. At a rate near 1, the thread is the limit.",
+        samplesOf('ranMs'),
+      ),
+      counter(
+        'shard_waiting_seconds_total',
+        'Time in which such a thread was runnable, and waited for a core.',
+        samplesOf('waitedMs'),
+      ),
     ]
   }
 

@@ -9,8 +9,8 @@ import { threadProgram } from '../../../base/lib/package-folder.ts'
 import type { Calls } from '../../../base/lib/thread-calls.ts'
 import { proxy, ThreadCalls, type ThreadPort } from '../../../base/lib/thread-calls.ts'
 import { threadFlags } from '../../../base/lib/thread-flags.ts'
-import { type ThreadTime, threadTimeOf } from '../../../base/lib/thread-time.ts'
-import type { Traffic } from '../../../base/model/private-calls.ts'
+import { threadTimeOf } from '../../../base/lib/thread-time.ts'
+import type { ShardTime, Traffic } from '../../../base/model/private-calls.ts'
 import { COUNTER, Counters } from '../../../base/observe/counters.ts'
 import type { ChangingShard } from '../../shard/changes/changing-shard.ts'
 import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
@@ -119,7 +119,7 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Ba
   readonly #failures: Failures
   readonly #ended: Promise<Error>
   readonly #counters: Counters
-  readonly #helperThreads: readonly Int32Array[]
+  readonly #helperThreads: readonly (readonly [name: string, id: Int32Array])[]
   /** The kernel's id of the thread, or null while it is unknown. */
   #threadId: number | null = null
   #isEnding = false
@@ -132,8 +132,8 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Ba
     this.#thread = thread
     this.#failures = failures
     this.#counters = new Counters(shared.counters, index)
-    this.#helperThreads = Object.values(helperThreadsOf(shared, index))
-    for (const word of this.#helperThreads) word.fill(0)
+    this.#helperThreads = Object.entries(helperThreadsOf(shared, index))
+    for (const [, word] of this.#helperThreads) word.fill(0)
     this.#ended = new Promise((resolve) => {
       thread.onEnd((reason) => {
         resolve(reason)
@@ -163,13 +163,14 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Ba
     return featureCalls(this, name)
   }
 
-  threadTimes(): Map<number, ThreadTime> {
+  threadTimes(): Map<number, ShardTime> {
     const own = this.#threadId === null ? null : threadTimeOf(this.#threadId)
-    const times = new Map([[0, own ?? { ranMs: this.#thread.busyMs(), waitedMs: 0 }]])
-    for (const word of this.#helperThreads) {
+    const shard = this.index
+    const times = new Map([[0, { shard, thread: 'shard', ...(own ?? { ranMs: this.#thread.busyMs(), waitedMs: 0 }) }]])
+    for (const [thread, word] of this.#helperThreads) {
       const threadId = Atomics.load(word, 0)
       const time = threadId === 0 ? null : threadTimeOf(threadId)
-      if (time !== null) times.set(threadId, time)
+      if (time !== null) times.set(threadId, { shard, thread, ...time })
     }
     return times
   }

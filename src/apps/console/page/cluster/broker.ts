@@ -1,4 +1,4 @@
-// The view of one broker: its disks and its load, or its configs.
+// The view of one broker: its disks, its load and its shards, or its configs.
 import type { BrokerResponse, ConfigRow, DiskRow } from '../../responses.ts'
 import { get } from '../api.ts'
 import { showConfigs } from '../configs.ts'
@@ -7,6 +7,7 @@ import { bytes, count, UNKNOWN } from '../format.ts'
 import { table } from '../table.ts'
 import { keepPolling, type ViewContext } from '../view.ts'
 import { LoadPlots } from './load-plots.ts'
+import { meterOf, ShardTable } from './shard-table.ts'
 
 const POLL_MS = 5000
 /** The sizes are requested less often than the load, because the broker collects them from all shards. */
@@ -32,6 +33,7 @@ export function showBroker(context: ViewContext): void {
 function showDisks(context: ViewContext, section: HTMLElement, node: string): void {
   const disks = element('div')
   const plots = new LoadPlots(Number(node))
+  const shards = new ShardTable(node)
   let dueAtMs = 0
   const pollDisks = async () => {
     if (performance.now() < dueAtMs) return
@@ -42,9 +44,9 @@ function showDisks(context: ViewContext, section: HTMLElement, node: string): vo
     if (broker.disks !== null) dueAtMs = performance.now() + DISKS_MS
     drawDisks(disks, broker)
   }
-  fill(section, disks, plots.element)
+  fill(section, disks, plots.element, shards.element)
   keepPolling(context, POLL_MS, async () => {
-    await Promise.all([pollDisks(), plots.poll(context.signal)])
+    await Promise.all([pollDisks(), plots.poll(context.signal), shards.poll(context.signal)])
   })
 }
 
@@ -73,7 +75,5 @@ function drawDisks(parent: HTMLElement, { address, rack, isFenced, disks, proble
 function usageOf({ hasFailed, totalBytes, usableBytes }: DiskRow): HTMLElement | string {
   if (hasFailed || usableBytes === 0) return element('span', { class: 'ill' }, hasFailed ? 'failed' : 'full')
   if (!totalBytes || usableBytes === null) return UNKNOWN
-  const percent = Math.round(100 * (1 - usableBytes / totalBytes))
-  const meter = element('meter', { class: 'minor', max: '100', value: `${percent}`, 'aria-hidden': 'true' })
-  return element('span', {}, meter, `${percent} %`)
+  return meterOf(1 - usableBytes / totalBytes)
 }

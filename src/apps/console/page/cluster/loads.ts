@@ -1,5 +1,6 @@
 // Turns samples of the brokers' counters into the lines of plots. A value that includes an unknown broker is unknown.
 // Pure.
+import type { ShardsReport, ShardTime } from '../../../../base/model/private-calls.ts'
 import type { ClusterLoad, Load } from '../../responses.ts'
 import type { Samples } from '../samples.ts'
 import { quantileOf } from './quantiles.ts'
@@ -44,6 +45,14 @@ export function lineOf(loads: Samples<ClusterLoad>, name: string, node: number |
       return intervals.length === 0 ? null : measure(intervals)
     },
   }
+}
+
+/** Returns which share of the time between two reports a thread has spent so, or null if it has begun since. */
+export function shareOf(before: ShardsReport | null, now: ShardsReport, of: ShardTime, time: 'ranMs' | 'waitedMs') {
+  if (before?.startedAtMs !== now.startedAtMs || before.atMs >= now.atMs) return null
+  const earlier = before.threads.find(({ shard, thread }) => shard === of.shard && thread === of.thread)
+  if (earlier === undefined || earlier.ranMs > of.ranMs || earlier.waitedMs > of.waitedMs) return null
+  return Math.min(1, (of[time] - earlier[time]) / (now.atMs - before.atMs))
 }
 
 function sumOf(intervals: readonly Interval[], countOf: (interval: Interval) => number): number {
