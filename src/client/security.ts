@@ -68,6 +68,9 @@ export interface ClientSecurity {
 /** @internal */
 export const PLAINTEXT: ClientSecurity = { tls: null, login: null }
 
+/** @internal The command passes the security of its profile to `connect` under this key, across their two bundles. */
+export const GIVEN_SECURITY = Symbol.for('millrace.security')
+
 const CALL = 'Client.connect'
 const OWN_TLS_OPTIONS = { ca: null, cert: null, key: null, passphrase: ['string'], checkHostName: ['boolean'] } as const
 /** These are passed on to node:tls. */

@@ -12,6 +12,8 @@ export interface CommandFeature {
   addCommands?(program: Command, terminal: Terminal): void
   /** Adds subcommands to `millrace topic`. */
   addTopicCommands?(topic: Command, terminal: Terminal): void
+  /** Adds subcommands to `millrace perf`. */
+  addPerfCommands?(perf: Command, terminal: Terminal): void
   /** Each subcommand needs some, under its path below `millrace`. */
   readonly examples: Readonly<Record<string, readonly string[]>>
   /** Returns the lines of `millrace status` for the members that the feature has added to it. */

@@ -28,6 +28,8 @@ export const EXAMPLES: Examples = {
     'millrace perf produce load --rate 10000 --record-bytes 100',
   ],
   'perf consume': ['millrace perf consume load', 'millrace perf consume load --from end --seconds 30'],
+  'perf send': ['millrace perf send load --keys 100000', 'millrace perf send load --engine /var/tmp --in-flight 1'],
+  'perf queue': ['millrace perf queue jobs', 'millrace perf queue jobs --force --concurrency 10 --prefetch 500'],
   status: [
     'millrace status',
 

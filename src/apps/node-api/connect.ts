@@ -7,7 +7,14 @@ import { Codec, codecNamed } from '../../base/model/codec.ts'
 import { Client, DEFAULT_OPTIONS } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import { secured } from '../../client/routing/connect.ts'
-import { type ClientTlsOptions, type PasswordLogin, securityOfOptions, type TokenLogin } from '../../client/security.ts'
+import {
+  type ClientSecurity,
+  type ClientTlsOptions,
+  GIVEN_SECURITY,
+  type PasswordLogin,
+  securityOfOptions,
+  type TokenLogin,
+} from '../../client/security.ts'
 import { RemoteLog } from './remote-log.ts'
 import { Schemas } from './schemas.ts'
 
@@ -81,7 +88,8 @@ export function remoteLogOf(options: ConnectOptions, resendsAfterExit = false): 
   checkWholeNumber('memoryBytes', memoryBytes, 8 << 20, 2 ** 40)
   checkWholeNumber('sendTimeoutMs', sendTimeoutMs, 1, TIMER_MS_MAX)
   checkWholeNumber('connectTimeoutMs', options.connectTimeoutMs ?? 0, 0, TIMER_MS_MAX)
-  const security = securityOfOptions(options.tls, options.sasl)
+  const given = (options as { [GIVEN_SECURITY]?: ClientSecurity })[GIVEN_SECURITY]
+  const security = given ?? securityOfOptions(options.tls, options.sasl)
   const bootstrap = listIn('bootstrap', options.bootstrap).map((text) => secured(addressOf(text), security))
   if (bootstrap.length === 0) throw new TypeError('bootstrap names no broker')
   const codec = codecNamed(compression) ?? Codec.None

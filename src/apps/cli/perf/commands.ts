@@ -4,33 +4,25 @@ import { type Command, Option } from 'commander'
 import { crc32c } from '../../../base/lib/crc32c.ts'
 import { Codec, codecNamed } from '../../../base/model/codec.ts'
 import { producerLeaders } from '../../../client/admin/key-placement.ts'
-import { offsetWithinLog } from '../../../client/consumer/positions.ts'
-import { Failures } from '../../../client/routing/retries.ts'
 import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { COMPRESSIONS, integerParser } from '../arguments.ts'
-import { showingProgress } from '../progress.ts'
+import { COMMAND_FEATURES } from '../features.ts'
 import { isKnown, openNew } from '../records/new-topics.ts'
-import { type RemoteOptions, remote, reportingErrors, routerOf } from '../remote.ts'
-import { InputError, type Terminal } from '../terminal.ts'
+import { reportingErrors, routerOf } from '../remote.ts'
+import type { Terminal } from '../terminal.ts'
+import { type QueueOptions, queueLoad, type SendOptions, sendLoad } from './call-loads.ts'
+import { measureCalls, withCallOptions } from './calls.ts'
 import { consumeLoad } from './consume-load.ts'
-import { Measurement, type Run } from './measurement.ts'
+import { measure, type Run } from './measurement.ts'
+import { COUNT_MAX, limited, type PerfOptions, requireUnused } from './options.ts'
 import { produceLoad } from './produce-load.ts'
-
-const SECONDS = 10
-const COUNT_MAX = Number.MAX_SAFE_INTEGER
-
-interface PerfOptions extends RemoteOptions {
-  readonly records?: number
-  readonly seconds?: number
-  readonly warmUp: number
-  readonly force?: boolean
-}
 
 interface ProduceOptions extends PerfOptions {
   readonly recordBytes: number
   readonly batchBytes: number
   readonly rate?: number
   readonly acks: string
+  readonly connections: number
   readonly inFlight: number
   readonly compression: string
 }
@@ -50,7 +42,8 @@ export function addPerfCommands(parent: Command, terminal: Terminal): void {
     .addOption(
       new Option('--acks <acks>', 'whose acknowledgement a request waits for').choices(['all', '1']).default('all'),
     )
-    .option('--in-flight <requests>', 'requests in flight to each broker', integerParser(1, 100), 5)
+    .option('--connections <count>', 'connections to each broker', integerParser(1, 10_000), 1)
+    .option('--in-flight <requests>', 'requests in flight on each connection', integerParser(1, 100), 5)
     .addOption(new Option('-z, --compression <codec>', 'compress the batches').choices(COMPRESSIONS).default('none'))
     .option('--force', 'also write to a topic that has had records')
     .action(async (topic: string, options: ProduceOptions) => {
@@ -66,7 +59,7 @@ export function addPerfCommands(parent: Command, terminal: Terminal): void {
         codec: codecNamed(options.compression) ?? Codec.None,
         crc32c: native.crc32c,
       }
-      await measure(topic, 'producer', options, terminal, 'produce', (run) => produceLoad(run, load))
+      await measureRequests(topic, 'producer', options, terminal, 'produce', (runs) => produceLoad(runs, load))
     })
   limited(perf.command('consume').description('Fetch a topic, and print throughput and latency percentiles.'))
     .addOption(
@@ -76,73 +69,58 @@ export function addPerfCommands(parent: Command, terminal: Terminal): void {
     )
     .action((topic: string, options: PerfOptions & { from: 'beginning' | 'end' }) => {
       const { from, records = Number.POSITIVE_INFINITY } = options
-      return measure(topic, 'consumer', options, terminal, from === 'end' ? 'end-to-end' : 'fetch', (run) =>
-        consumeLoad(run, from, records),
+      return measureRequests(topic, 'consumer', options, terminal, from === 'end' ? 'end-to-end' : 'fetch', ([run]) =>
+        consumeLoad(run!, from, records),
       )
     })
-}
-
-function limited(command: Command): Command {
-  return remote(command)
-    .argument('<topic>')
-    .option('-n, --records <count>', 'stop after this many records', integerParser(1, COUNT_MAX))
+  withCallOptions(perf.command('send').description('Send records with keys with the Node client.'), 1000)
     .option(
-      '-t, --seconds <seconds>',
-      `stop after this time (default without --records: ${SECONDS})`,
-      integerParser(1, 1_000_000),
+      '--keys <count>',
+      'the number of keys, which are used in turn; 0 for none',
+      integerParser(0, COUNT_MAX),
+      1000,
     )
-    .option('--warm-up <seconds>', 'run this long before anything counts', integerParser(0, 1_000_000), 0)
+    .action((topic: string, options: SendOptions) => measureCalls(topic, options, terminal, sendLoad(topic, options)))
+  withCallOptions(perf.command('queue').description('Send jobs, and run them in a worker of the Node client.'), 64)
+    .option('--concurrency <jobs>', "the worker's option of this name", integerParser(1, 10_000))
+    .option('--prefetch <jobs>', "the worker's option of this name", integerParser(0, 10_000))
+    .action((topic: string, options: QueueOptions) => measureCalls(topic, options, terminal, queueLoad(topic, options)))
+  for (const feature of COMMAND_FEATURES) feature.addPerfCommands?.(perf, terminal)
 }
 
-function measure(
+/** Each of `connections` has its own router, so that every leader gets that many. */
+function measureRequests(
   topic: string,
   role: 'producer' | 'consumer',
-  options: PerfOptions,
+  options: PerfOptions & { readonly connections?: number },
   terminal: Terminal,
   latencyOf: string,
-  load: (run: Run) => Promise<void>,
+  load: (runs: readonly Run[]) => Promise<unknown>,
 ): Promise<void> {
-  const { records, seconds = records === undefined ? SECONDS : undefined, warmUp, json } = options
-  const router = routerOf(options, terminal)
-  const leaders = role === 'producer' ? producerLeaders(router, topic) : new TopicLeaders(router, topic, role)
+  const routers = Array.from({ length: options.connections ?? 1 }, () => routerOf(options, terminal))
+  const all = routers.map((router) =>
+    role === 'producer' ? producerLeaders(router, topic) : new TopicLeaders(router, topic, role),
+  )
+  const first = all[0]!
   const ending = new AbortController()
-  let timer: NodeJS.Timeout | undefined
   let lost: unknown = null
   return reportingErrors(terminal, async () => {
     const onLost = (error: unknown) => {
       lost = error
       ending.abort()
     }
-    if (role === 'producer' && !(await isKnown(leaders))) await openNew(leaders, onLost)
+    if (role === 'producer' && !(await isKnown(first))) await openNew(first, onLost)
     else {
-      await leaders.open(onLost)
-      if (role === 'producer' && !options.force) await requireUnused(leaders)
+      await first.open(onLost)
+      if (role === 'producer' && !options.force) await requireUnused(first)
     }
-    terminal.streams?.onInterrupt(() => ending.abort())
-    if (seconds !== undefined) timer = setTimeout(() => ending.abort(), (warmUp + seconds) * 1000)
-    const measurement = new Measurement(warmUp * 1000)
-    const amount = () => ({ done: measurement.records, total: records ?? null, unit: 'records' }) as const
-    const onRetry = () => measurement.retries++
-    await showingProgress(terminal, amount, () => load({ leaders, measurement, ending, onRetry }))
-    if (lost !== null) throw lost
-    const result = measurement.result(latencyOf)
-    terminal.writeOut(json ? JSON.stringify(result.json, null, 2) : result.text)
+    for (const leaders of all.slice(1)) await leaders.open(onLost)
+    await measure(options, terminal, latencyOf, ending, async (measurement) => {
+      const onRetry = () => measurement.retries++
+      await load(all.map((leaders) => ({ leaders, measurement, ending, onRetry })))
+      if (lost !== null) throw lost
+    })
   }).finally(() => {
-    clearTimeout(timer)
-    router.close()
+    for (const router of routers) router.close()
   })
-}
-
-/** The consumers of a topic in use would get the filler, and nothing takes it out again. */
-async function requireUnused(leaders: TopicLeaders): Promise<void> {
-  const { topic, router, partitionCount } = leaders
-  const range = { start: 'end', isolation: 'read_uncommitted' } as const
-  for (let partition = 0; partition < partitionCount; partition++) {
-    const failures = new Failures(`${topic}-${partition}`, router.notify)
-    const { offset } = await failures.retry(router.closed, () => offsetWithinLog(leaders, partition, range))
-    if (offset > 0)
-      throw new InputError(
-        `${topic} has had records, and would get filler among them: name a new topic, or add --force`,
-      )
-  }
 }

@@ -1,7 +1,10 @@
-// Counts the records of a run of `millrace perf` and their latencies, and formats the result.
+// Times a run of `millrace perf`, counts its records and their latencies, and prints the result.
 import { createHistogram } from 'node:perf_hooks'
 import type { Lanes } from '../../../client/routing/leader-lanes.ts'
+import { showingProgress } from '../progress.ts'
 import type { Result } from '../remote.ts'
+import type { Terminal } from '../terminal.ts'
+import { type PerfOptions, SECONDS } from './options.ts'
 
 const PERCENTILES = [50, 95, 99, 99.9]
 
@@ -62,4 +65,22 @@ export class Measurement {
 
 export interface Run extends Lanes {
   readonly measurement: Measurement
+}
+
+/** `ending` is aborted when the time is over, or the user interrupts. */
+export async function measure(
+  options: PerfOptions,
+  terminal: Terminal,
+  latencyOf: string,
+  ending: AbortController,
+  load: (measurement: Measurement, ending: AbortController) => Promise<unknown>,
+): Promise<void> {
+  const { records, seconds = records === undefined ? SECONDS : undefined, warmUp, json } = options
+  terminal.streams?.onInterrupt(() => ending.abort())
+  const timer = seconds === undefined ? undefined : setTimeout(() => ending.abort(), (warmUp + seconds) * 1000)
+  const measurement = new Measurement(warmUp * 1000)
+  const amount = () => ({ done: measurement.records, total: records ?? null, unit: 'records' }) as const
+  await showingProgress(terminal, amount, () => load(measurement, ending)).finally(() => clearTimeout(timer))
+  const result = measurement.result(latencyOf)
+  terminal.writeOut(json ? JSON.stringify(result.json, null, 2) : result.text)
 }

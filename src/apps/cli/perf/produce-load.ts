@@ -39,8 +39,7 @@ export interface ProduceLoad {
  * With a rate, a request takes all records that are due, as Kafka's producer does. A record that is sent late counts
  * from the time when it was due, so a stall shows in every record that it has delayed.
  */
-export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
-  const { leaders, measurement, ending } = run
+export function produceLoad(runs: readonly Run[], load: ProduceLoad): Promise<unknown> {
   const { rate, recordBytes, batchBytes } = load
   const fullCount = Math.max(1, Math.floor((batchBytes - BATCH_HEADER_BYTES) / (recordBytes + RECORD_BYTES)))
   const isPaced = Number.isFinite(rate)
@@ -53,7 +52,7 @@ export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
   let scheduled = 0
   let left = load.records
 
-  return runLanes(run, load.inFlight, async (leaderId, partitions) => {
+  const send = async ({ leaders, measurement, ending }: Run, leaderId: number, partitions: readonly number[]) => {
     const isCounted = measurement.isWarm
     const due = isPaced ? Math.floor(((performance.now() - startedMs) * rate) / 1000) + 1 - scheduled : 0
     const count = Math.min(
@@ -98,7 +97,8 @@ export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
       measurement.add(records, records * recordBytes, latencyMs - (1000 * at) / rate)
     }
     if (measurement.records >= load.records) ending.abort()
-  })
+  }
+  return Promise.all(runs.map((run) => runLanes(run, load.inFlight, (...led) => send(run, ...led))))
 }
 
 /** Rounds down to four binary digits, so that batches of only a few sizes are built and kept. */
