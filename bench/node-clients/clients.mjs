@@ -1,8 +1,8 @@
 // The Node clients behind one interface, each with acks=all and its batch calls. `isLone` asks for the lowest latency.
 //
-//   open({ bootstrap, registry, topic, isLone, isQueue, require, before }) → { send(records), consume(onValue) }
+//   open({ bootstrap, registry, json, topic, isLone, isQueue, require, before }) → { send(records), consume(onValue) }
 //
-// With `registry`, millrace's client encodes and decodes values by the topic's schema.
+// With `registry`, millrace's client encodes and decodes values by the topic's schema, and with `json` as JSON.
 
 export const CALL_RECORDS = 1000
 export const CALLS_IN_FLIGHT = 5
@@ -17,9 +17,9 @@ export const clients = {
   '@confluentinc/kafka-javascript': confluent,
 }
 
-async function millrace({ bootstrap, registry, topic, isQueue }, entry = 'millrace/client') {
+async function millrace({ bootstrap, registry, json, topic, isQueue }, entry = 'millrace/client') {
   const log = await (await import(entry)).connect({ bootstrap, ...(registry && { registry }) })
-  const coding = registry && { schema: true }
+  const coding = registry ? { schema: true } : json ? { json } : undefined
   const opened = await log.topic(topic, coding)
   let groupCount = 0
   return {

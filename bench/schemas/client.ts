@@ -8,8 +8,8 @@ import type { Build, Case } from './build.ts'
 import { type Contender, cellsOf, type Pace, takeTurns } from './turns.ts'
 import { linesOf, meanBytes } from './values.ts'
 
-const PEER = '@platformatic/kafka'
-const PACKAGES = { [PEER]: '2.20.0', avsc: '5.7.9', protobufjs: '8.8.1', ajv: '8.21.0' }
+export const PEER = '@platformatic/kafka'
+export const PACKAGES = { [PEER]: '2.20.0', avsc: '5.7.9', protobufjs: '8.8.1', ajv: '8.21.0' }
 const PROGRAM = join(import.meta.dirname, 'sample.mjs')
 const ACTIONS = ['send', 'consume'] as const
 

@@ -9,8 +9,13 @@ const YEAR_MS = 365 * 86_400_000
 const MAP_KEYS = ['channel', 'campaign', 'region', 'device', 'carrier', 'coupon', 'store', 'language']
 
 /** By default a timestamp has the form that the manual gives it. */
-export function linesOf(format: Format, shape: Shape, timestampOf: (ms: number) => unknown = isoText): string[] {
-  const below = seededIntegers(1)
+export function linesOf(
+  format: Format,
+  shape: Shape,
+  timestampOf: (ms: number) => unknown = isoText,
+  seed = 1,
+): string[] {
+  const below = seededIntegers(seed)
   const make = (type: Type): unknown => {
     switch (type.kind) {
       case 'record':
