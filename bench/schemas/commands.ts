@@ -1,11 +1,9 @@
 // Contenders that run `millrace produce` and `millrace consume`, and count the CPU of the command.
 import { appendFileSync, writeFileSync } from 'node:fs'
-import { runToEnd } from '../../test/kit/run.ts'
+import { cpuSecondsOf } from '../compare/command-cpu.ts'
 import type { Build, Case } from './build.ts'
 import type { Contender, Run } from './turns.ts'
 
-/** Node does not report the rusage of a child. The shell's `times` does, in its second line. */
-const TIMED = '"$@" <"$0" >/dev/null && times'
 /** The start varies, so a run that is hardly longer must not come out at no time, or less. */
 const SECONDS_MIN = 0.001
 /** The short run has this share of the records of the first long one. */
@@ -63,11 +61,5 @@ function withoutStart(run: (count: number) => Promise<Usage>): Contender {
 }
 
 async function timed(command: string[], records: number, inputPath: string): Promise<Usage> {
-  const output = await runToEnd(['bash', '-c', TIMED, inputPath, ...command], { env: { LC_ALL: 'C' } })
-  const times = Array.from(
-    output.matchAll(/(\d+)m([\d.]+)s/g),
-    ([, minutes, rest]) => Number(minutes) * 60 + Number(rest),
-  )
-  const [, , user, system] = times
-  return { records, cpuSeconds: user! + system! }
+  return { records, cpuSeconds: await cpuSecondsOf(command, inputPath) }
 }
