@@ -20,7 +20,8 @@ export interface RecordToAppend {
   timestampMs: number
   key?: Uint8Array | null
   value?: Uint8Array | null
-  headers?: readonly { key: string; value: Uint8Array | null }[]
+  /** `keyBytes` is the name as it is stored, if that is not UTF-8. */
+  headers?: readonly { key: string; keyBytes?: Uint8Array; value: Uint8Array | null }[]
 }
 
 export type BatchOptions = Partial<
@@ -60,8 +61,8 @@ export class RecordBatchBuilder {
     writeBytes(body, record.value ?? null)
     const headers = record.headers ?? []
     body.writeVarint(headers.length)
-    for (const { key, value } of headers) {
-      writeBytes(body, encodeText(key))
+    for (const { key, keyBytes, value } of headers) {
+      writeBytes(body, keyBytes ?? encodeText(key))
       writeBytes(body, value)
     }
     writeBytes(this.batch, body.written())
