@@ -1,6 +1,5 @@
 // Produces and fetches records through the client, encoding and decoding their batches.
 
-import { isUtf8 } from 'node:buffer'
 import { isUint8Array } from 'node:util/types'
 import { decompressedBatch, isUndecodable } from '../base/compression/record-batches.ts'
 import { checkValueless } from '../base/config/options.ts'
@@ -10,39 +9,27 @@ import { viewOf } from '../base/lib/view-of.ts'
 import { ErrorCode } from '../base/model/error-codes.ts'
 import {
   BATCH_HEADER_BYTES,
-  batchAttributes,
-  batchBaseOffset,
-  batchBaseTimestamp,
   batchBytes,
   batchCompression,
   batchIsControl,
   batchLastOffset,
-  batchMaxTimestamp,
-  LOG_APPEND_TIME,
 } from '../base/wire/record-batch.ts'
 import { type BatchOptions, RecordBatchBuilder } from '../base/wire/record-batch-builder.ts'
-import { RecordCursor } from '../base/wire/record-cursor.ts'
 import { encodeText } from '../base/wire/text.ts'
 import { produce } from './apis.ts'
 import { type Client, RefusedError, throwIfError } from './client.ts'
+import type { FetchedRecord, RecordHeader } from './fetched-record.ts'
+import { detached, RecordReader } from './record-reader.ts'
 import { FETCH_BYTES_MAX, type FetchBounds, fetchRequest, produceRequest } from './record-requests.ts'
 import { fetchWithinQuota } from './within-quota.ts'
+
+export type { FetchedRecord, RecordHeader }
 
 const RECORD_FIELDS = ['key', 'value', 'timestampMs', 'headers']
 /** A fetch below the high watermark waits only while the broker downloads evicted records. */
 const EVICTED_WAIT_MS = 20_000
 /** The limit for the decompressed records of a batch. */
 const DECOMPRESSED_BYTES_MAX = 256 << 20
-
-/** A record header. A record may have several with the same key. */
-export interface RecordHeader {
-  /** The name of the header. */
-  readonly key: string
-  /** @internal The name as it is stored, only if that is not UTF-8. */
-  readonly keyBytes?: Uint8Array
-  /** The value, which may be null. */
-  readonly value: Uint8Array | null
-}
 
 /** A record for `produceRecords`. Text is written as UTF-8. */
 export interface RecordToProduce {
@@ -54,20 +41,6 @@ export interface RecordToProduce {
   readonly timestampMs?: number
   /** The headers. The default is none. */
   readonly headers?: readonly RecordHeader[]
-}
-
-/** A record that `fetchRecords` returns. */
-export interface FetchedRecord {
-  /** The offset in the partition. */
-  readonly offset: number
-  /** Milliseconds since 1970, or -1 for none. */
-  readonly timestampMs: number
-  /** The key, or null if the record has none. */
-  readonly key: Uint8Array | null
-  /** The value, or null for a tombstone. */
-  readonly value: Uint8Array | null
-  /** The headers, in order. */
-  readonly headers: readonly RecordHeader[]
 }
 
 /**
@@ -134,9 +107,10 @@ export async function fetchRecords(
     bytesLeft -= more.byteLength
     nextOffset = more.nextOffset
   }
-  return pieces.flat()
+  return pieces.flat().map(detached)
 }
 
+/** @internal The records share the memory of the response. */
 export async function fetchOnce(client: Client, topic: string, partition: number, offset: number, bounds: FetchBounds) {
   const { bytes, data } = await fetchWithinQuota(client, fetchRequest(topic, [[partition, offset]], bounds))
   const { errorCode, recordsOffset, recordsLength, highWatermark } = data
@@ -190,42 +164,12 @@ export function plainBatch(batch: Uint8Array): Uint8Array {
   return batchCompression(viewOf(batch), 0) === 0 ? batch : decompressedBatch(batch, DECOMPRESSED_BYTES_MAX)
 }
 
-/** @internal */
+/** @internal The records share the memory of the batch, or of its decompressed copy. */
 export function addRecords(records: FetchedRecord[], batch: Uint8Array): void {
-  const bytes = plainBatch(batch)
-  const view = viewOf(bytes)
-  const cursor = new RecordCursor()
-  cursor.reset(bytes, view, 0, bytes.length)
-  while (cursor.next()) records.push(recordAt(bytes, view, cursor))
-}
-
-/** @internal Copies the cursor's record out of its uncompressed batch. */
-export function recordAt(batch: Uint8Array, view: DataView, cursor: RecordCursor): FetchedRecord {
-  // With LogAppendTime the broker stamps the batch, and the records keep their producer's times.
-  const isStamped = (batchAttributes(view, 0) & LOG_APPEND_TIME) !== 0
-  return {
-    offset: batchBaseOffset(view, 0) + cursor.offsetDelta,
-    timestampMs: isStamped ? batchMaxTimestamp(view, 0) : batchBaseTimestamp(view, 0) + cursor.timestampDelta,
-    key: copied(batch, cursor.keyOffset, cursor.keyLength),
-    value: copied(batch, cursor.valueOffset, cursor.valueLength),
-    headers: headersAt(batch, cursor),
+  for (const reader = new RecordReader(plainBatch(batch)); reader.next();) {
+    const { offset, timestampMs, key, value, headers } = reader
+    records.push({ offset, timestampMs, key, value, headers })
   }
-}
-
-const NO_HEADERS: readonly RecordHeader[] = []
-
-function headersAt(bytes: Uint8Array, cursor: RecordCursor): readonly RecordHeader[] {
-  if (cursor.headerCount === 0) return NO_HEADERS
-  const headers: RecordHeader[] = []
-  while (cursor.nextHeader()) {
-    const keyBytes = copied(bytes, cursor.headerKeyOffset, cursor.headerKeyLength)!
-    headers.push({
-      key: Buffer.from(keyBytes).toString(),
-      ...(!isUtf8(keyBytes) && { keyBytes }),
-      value: copied(bytes, cursor.headerValueOffset, cursor.headerValueLength),
-    })
-  }
-  return headers
 }
 
 /** @internal */
@@ -233,8 +177,4 @@ function bytesOf(text: string | Uint8Array | null): Uint8Array | null {
   if (typeof text === 'string') return encodeText(text)
   if (text === null || text === undefined || isUint8Array(text)) return text
   throw new TypeError('a key or value must be a Uint8Array, a string or null')
-}
-
-function copied(bytes: Uint8Array, offset: number, length: number): Uint8Array | null {
-  return length < 0 ? null : new Uint8Array(bytes.subarray(offset, offset + length))
 }

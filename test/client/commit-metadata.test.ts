@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest'
 import { metadataOfNotes, notesOfMetadata } from '../../src/client/commit-metadata.ts'
 import { PartitionWork } from '../../src/client/consumer/partition-work.ts'
-import { forEachRecord } from '../../src/client/log/log-batch.ts'
-import { batchOf } from '../../src/client/records.ts'
+import { addRecords, batchOf } from '../../src/client/records.ts'
 import { Random } from '../kit/random.ts'
 
 /** Each record is finished by the toss of a coin, which is the hardest to compress. */
@@ -40,9 +39,7 @@ test('metadata that is foreign, damaged or copied to another offset has no range
 })
 
 test('a record that has replaced a finished one after a truncation is handled', () => {
-  const work = new PartitionWork<{ offset: number; key: Buffer | null }>('key', (into, batch) =>
-    forEachRecord(batch, (offset, _, key) => into.push({ offset, key })),
-  )
+  const work = new PartitionWork('key', addRecords)
   const two = (baseOffset: number, leaderEpoch: number) =>
     batchOf(
       [0, 1].map(() => ({ value: '', timestampMs: 0 })),
@@ -59,9 +56,7 @@ test('a record that has replaced a finished one after a truncation is handled', 
 })
 
 test('a batch and the offset after it are of one leader epoch, so that its position passes for no truncation', () => {
-  const work = new PartitionWork<{ offset: number; key: Buffer | null }>('batch', (into, batch) =>
-    forEachRecord(batch, (offset, _, key) => into.push({ offset, key })),
-  )
+  const work = new PartitionWork('batch', addRecords)
   const batches = [0, 1].map((at) => batchOf([{ value: '', timestampMs: 0 }], { baseOffset: at, leaderEpoch: at }))
   // The chunk ends with a marker of a third leader.
   work.add({ batches, startOffset: 0, endOffset: 3, endEpoch: 2, bytes: 1 })

@@ -21,6 +21,7 @@ export interface RecordStreams {
   readonly askSecret?: ((prompt: string) => Promise<string>) | undefined
   /** Asks for a line on the terminal. It is undefined unless the input is a terminal. */
   readonly ask?: ((prompt: string) => Promise<string>) | undefined
+  /** It must not keep the bytes of a write beyond its callback, because their memory is used again. */
   readonly output: Writable
   /** The output is a terminal. */
   readonly isShown: boolean

@@ -83,13 +83,14 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
     partition: number,
     order: HandlerOrder,
     decoderOf: (partition: AssignedPartition<Decoded>) => BatchDecoder<Decoded>,
+    freesRecords?: boolean,
   ) {
     this.leaders = leaders
     this.topic = leaders.topic
     this.topicId = leaders.topicId
     this.partition = partition
     this.name = nameOf(this)
-    this.work = new PartitionWork(order, decoderOf(this))
+    this.work = new PartitionWork(order, decoderOf(this), freesRecords)
     // Each handler and each backoff may listen to the signal, and Node would warn of a leak after ten listeners.
     setMaxListeners(0, this.signal)
   }

@@ -11,6 +11,7 @@
 // - With the order `key`, the tasks of one key run one after the other. With the other orders, all tasks do.
 // - `finishedAhead` has only finished records, so the partition's next owner may pass them.
 
+import { freeNow } from '../../base/lib/free-now.ts'
 import { Queue } from '../../base/lib/queue.ts'
 import { MIB } from '../../base/lib/units.ts'
 import { viewOf } from '../../base/lib/view-of.ts'
@@ -36,8 +37,6 @@ const KEY_ORDER_AHEAD_RECORDS = 10_000
  * it sees only compressed sizes. The value trades memory against the size of tasks, and was chosen, not measured.
  */
 const DECOMPRESSED_BYTES_MAX = 8 * MIB
-/** `#decodeBatch` returns this instead of a size. */
-const MALFORMED = -1
 
 /**
  * The order says which records of a partition wait for each other, and so what a task is:
@@ -50,7 +49,7 @@ export type HandlerOrder = 'partition' | 'key' | 'batch'
 
 /** A chunk is one partition's part of a Fetch response, without transaction markers and aborted batches. */
 export interface FetchedChunk {
-  /** There is at least one batch. */
+  /** There is at least one batch. They are views of one buffer, which nothing else uses. */
   readonly batches: readonly Uint8Array[]
   /** The first batch may have records before this offset, which are dropped. */
   readonly startOffset: number
@@ -101,6 +100,8 @@ export class Task<Decoded extends DecodedRecord> {
   /** These two amounts of memory become free when this task and all tasks before it are finished. */
   chunkBytes = 0
   decompressedBytes = 0
+  /** If records are freed, these have that memory. */
+  buffers: Uint8Array[] | null = null
   isFinished = false
 
   constructor(records: Decoded[], epoch: number) {
@@ -124,6 +125,7 @@ export class PartitionWork<Decoded extends DecodedRecord> {
   /** With the order `key`, this counts the finished tasks. It tells that `finishedAhead` may have changed. */
   finishedCount = 0
   readonly #order: HandlerOrder
+  readonly #freesRecords: boolean
   readonly #decode: BatchDecoder<Decoded>
   /** Each of these chunks has a batch that is not decoded yet. */
   readonly #chunks = new Queue<FetchedChunk>()
@@ -140,7 +142,12 @@ export class PartitionWork<Decoded extends DecodedRecord> {
   /** An earlier owner has finished these records, and they are not decoded yet. The first range comes last. */
   #inherited: FinishedRange[] = []
 
-  constructor(order: HandlerOrder, decode: BatchDecoder<Decoded>) {
+  /**
+   * With `freesRecords`, the memory of finished records is freed at once, and every view of it is empty. Otherwise V8
+   * runs a full collection for every few dozen megabytes that were fetched.
+   */
+  constructor(order: HandlerOrder, decode: BatchDecoder<Decoded>, freesRecords = false) {
+    this.#freesRecords = freesRecords
     this.#order = order
     this.#decode = decode
   }
@@ -219,7 +226,8 @@ export class PartitionWork<Decoded extends DecodedRecord> {
   /** Records share the memory of their chunk, so it becomes free only in the order of offsets. */
   #dropFinished(): void {
     while (this.#tasks.peek()?.isFinished) {
-      const { chunkBytes, decompressedBytes } = this.#tasks.shift()!
+      const { chunkBytes, decompressedBytes, buffers } = this.#tasks.shift()!
+      buffers?.forEach(freeNow)
       this.heldBytes -= chunkBytes + decompressedBytes
       this.#decompressedBytes -= decompressedBytes
     }
@@ -236,6 +244,7 @@ export class PartitionWork<Decoded extends DecodedRecord> {
     let nextOffset = 0
     let chunkBytes = 0
     let decompressedBytes = 0
+    const buffers: Uint8Array[] | null = this.#freesRecords ? [] : null
 
     do {
       const chunk = this.#chunks.peek()!
@@ -245,10 +254,13 @@ export class PartitionWork<Decoded extends DecodedRecord> {
       if (records.length === 0) epoch = batchEpoch
       else if (!this.#mayAddBatch(records.length, epoch, batchEpoch)) break
 
-      const addedBytes = this.#decodeBatch(records, batch, chunk)
-      if (addedBytes === MALFORMED) break
-      decompressedBytes += addedBytes
-      this.#decompressedBytes += addedBytes
+      const uncompressed = this.#decodeBatch(records, batch, chunk)
+      if (uncompressed === null) break
+      if (uncompressed !== batch) {
+        decompressedBytes += uncompressed.length
+        this.#decompressedBytes += uncompressed.length
+        buffers?.push(uncompressed)
+      }
 
       this.#batchIndex++
       if (this.#batchIndex < chunk.batches.length) {
@@ -257,6 +269,7 @@ export class PartitionWork<Decoded extends DecodedRecord> {
         this.#chunks.shift()
         this.#batchIndex = 0
         chunkBytes += chunk.bytes
+        buffers?.push(batch)
         nextOffset =
           chunk.endEpoch === epoch ? chunk.endOffset : Math.min(chunk.endOffset, batchLastOffset(view, 0) + 1)
       }
@@ -269,6 +282,7 @@ export class PartitionWork<Decoded extends DecodedRecord> {
     lastTask.next = nextOffset
     lastTask.chunkBytes = chunkBytes
     lastTask.decompressedBytes = decompressedBytes
+    lastTask.buffers = buffers
     // The batches may have had no wanted record. Their empty task only frees their memory in its turn.
     if (records.length === 0) lastTask.isFinished = true
     this.#dropFinished()
@@ -283,12 +297,12 @@ export class PartitionWork<Decoded extends DecodedRecord> {
   }
 
   /**
-   * Appends the batch's wanted records, and returns its decompressed size, or 0 if it was not compressed.
+   * Appends the batch's wanted records, and returns the batch without compression.
    *
-   * A malformed batch throws only if `records` is empty. Otherwise this returns `MALFORMED`, so that the records before
-   * it get their tasks. The batch is then the first of a later call, which throws.
+   * A malformed batch throws only if `records` is empty. Otherwise this returns null, so that the records before it
+   * get their tasks. The batch is then the first of a later call, which throws.
    */
-  #decodeBatch(records: Decoded[], batch: Uint8Array, { startOffset, endOffset }: FetchedChunk): number {
+  #decodeBatch(records: Decoded[], batch: Uint8Array, { startOffset, endOffset }: FetchedChunk): Uint8Array | null {
     const countBefore = records.length
     try {
       const uncompressed = plainBatch(batch)
@@ -299,11 +313,11 @@ export class PartitionWork<Decoded extends DecodedRecord> {
       while (firstWanted < records.length && records[firstWanted]!.offset < startOffset) firstWanted++
       if (firstWanted > countBefore) records.splice(countBefore, firstWanted - countBefore)
 
-      return uncompressed === batch ? 0 : uncompressed.length
+      return uncompressed
     } catch (error) {
       if (countBefore === 0) throw error
       records.length = countBefore
-      return MALFORMED
+      return null
     }
   }
 

@@ -60,6 +60,8 @@ export interface ReadingOptions<Decoded extends DecodedRecord> extends ReadRange
    * each call finishes one record.
    */
   readonly isBulk: boolean
+  /** If this is true, the bytes of finished records are freed at once. So `handle` must keep no view of them. */
+  readonly freesRecords?: boolean
   readonly onUnreadable?: FetcherOptions<Decoded>['onUnreadable']
   /** If this is given, it hears that a partition cannot go on where it was, and the program gets no notice of that. */
   readonly onJump?: ((notice: string) => void) | undefined
@@ -189,7 +191,8 @@ export class Reading<Decoded extends DecodedRecord> {
 
   /** Adds a partition. It is not fetched until `begin` says where it starts. */
   add(leaders: TopicLeaders, partitionIndex: number): AssignedPartition<Decoded> {
-    const partition = new AssignedPartition(leaders, partitionIndex, this.options.order, this.options.decoderOf)
+    const { order, decoderOf, freesRecords } = this.options
+    const partition = new AssignedPartition(leaders, partitionIndex, order, decoderOf, freesRecords)
     partition.isStopping = this.stopped.aborted
     partition.isLeaving = this.stopped.aborted
     partition.isPaused = this.#pausedNames.has(partition.name)

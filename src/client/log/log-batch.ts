@@ -7,24 +7,18 @@ import type { Crc32c } from '../../base/lib/crc32c.ts'
 import { viewOf } from '../../base/lib/view-of.ts'
 import {
   BATCH_HEADER_BYTES,
-  batchAttributes,
   batchBaseOffset,
-  batchBaseTimestamp,
   batchBytes,
   batchIsControl,
   batchLastOffset,
-  batchMaxTimestamp,
   batchRecordCount,
   isBatchIntact,
-  LOG_APPEND_TIME,
 } from '../../base/wire/record-batch.ts'
-import { RecordCursor } from '../../base/wire/record-cursor.ts'
 import { type AbortedTransaction, Aborts } from '../fetched-batches.ts'
+import { RecordReader } from '../record-reader.ts'
 import { plainBatch } from '../records.ts'
 import { LogReadError } from './errors.ts'
-import type { LogHeader, LogRecord } from './records.ts'
-
-const NO_HEADERS: readonly LogHeader[] = Object.freeze([])
+import type { LogRecord } from './records.ts'
 
 /** Records that were appended together. Iterating yields them in the order of their offsets. */
 export class LogBatch implements Iterable<LogRecord> {
@@ -51,9 +45,10 @@ export class LogBatch implements Iterable<LogRecord> {
    */
   records(): LogRecord[] {
     const records: LogRecord[] = []
-    forEachRecord(this.#bytes, (offset, timestamp, key, value, headers) => {
-      if (offset >= this.firstOffset) records.push({ offset, timestamp, key, value, headers })
-    })
+    for (const reader = new RecordReader(this.#bytes); reader.next(this.firstOffset);) {
+      const { offset, timestampMs: timestamp, key, value, headers } = reader
+      records.push({ offset, timestamp, key, value, headers })
+    }
     return records
   }
 
@@ -61,55 +56,6 @@ export class LogBatch implements Iterable<LogRecord> {
   [Symbol.iterator](): Iterator<LogRecord> {
     return this.records()[Symbol.iterator]()
   }
-}
-
-/**
- * Node makes its own views of a Buffer with this class. `Buffer.from` gets there only after it has sorted out its
- * arguments, which a consumer would pay twice for each record.
- */
-const BufferView = (Buffer as unknown as Record<symbol, unknown>)[Symbol.species] as new (
-  buffer: ArrayBufferLike,
-  byteOffset: number,
-  length: number,
-) => Buffer
-
-/**
- * @internal Decodes an uncompressed batch. Keys and values share its memory. It stops after `countMax` records, and
- * returns the cursor with which a later call goes on.
- */
-export function forEachRecord(
-  batch: Uint8Array,
-  take: (
-    offset: number,
-    timestamp: number,
-    key: Buffer | null,
-    value: Buffer | null,
-    headers: readonly LogHeader[],
-  ) => void,
-  countMax = Number.POSITIVE_INFINITY,
-  resumed?: RecordCursor,
-): RecordCursor {
-  const { buffer, byteOffset } = batch
-  const part = (at: number, length: number) => (length < 0 ? null : new BufferView(buffer, byteOffset + at, length))
-  const view = viewOf(batch)
-  const cursor = resumed ?? new RecordCursor()
-  const baseOffset = batchBaseOffset(view, 0)
-  const baseTimestamp = batchBaseTimestamp(view, 0)
-  const hasAppendTime = (batchAttributes(view, 0) & LOG_APPEND_TIME) !== 0
-  if (resumed === undefined) cursor.reset(batch, view, 0, batch.length)
-  for (let count = 0; count < countMax && cursor.next(); count++) {
-    const timestamp = hasAppendTime ? batchMaxTimestamp(view, 0) : baseTimestamp + cursor.timestampDelta
-    const key = part(cursor.keyOffset, cursor.keyLength)
-    const value = part(cursor.valueOffset, cursor.valueLength)
-    take(
-      baseOffset + cursor.offsetDelta,
-      timestamp,
-      key,
-      value,
-      cursor.headerCount === 0 ? NO_HEADERS : headersAt(cursor, part),
-    )
-  }
-  return cursor
 }
 
 /**
@@ -149,13 +95,4 @@ function decompressed(batch: Uint8Array, offset: number, partition: string): Log
   } catch (error) {
     throw new LogReadError(`${partition}: ${(error as Error).message}`, { cause: error })
   }
-}
-
-function headersAt(cursor: RecordCursor, part: (at: number, length: number) => Buffer | null): LogHeader[] {
-  const headers = []
-  while (cursor.nextHeader()) {
-    const key = part(cursor.headerKeyOffset, cursor.headerKeyLength)!.toString()
-    headers.push({ key, value: part(cursor.headerValueOffset, cursor.headerValueLength) })
-  }
-  return headers
 }

@@ -45,6 +45,8 @@ export interface SentRecord {
 export interface LogHeader {
   /** The header's name. */
   readonly key: string
+  /** @internal The name as it is stored, only if that is not UTF-8. */
+  readonly keyBytes?: Uint8Array
   /** The header's value, or null. */
   readonly value: Buffer | null
 }

@@ -43,7 +43,7 @@ export async function millrace(
       input: Readable.from(input, { objectMode: false }),
       output: new Writable({
         write(bytes, _encoding, done) {
-          records.push(bytes)
+          records.push(Buffer.from(bytes))
           onOutput?.(bytes.toString())
           done()
         },

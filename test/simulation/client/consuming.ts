@@ -1,8 +1,7 @@
 // A partition's handlers finish, fail and crash in any order, in a log with gaps and several leader epochs.
 import { ok } from 'node:assert'
-import { type DecodedRecord, PartitionWork, type Task } from '../../../src/client/consumer/partition-work.ts'
-import { forEachRecord } from '../../../src/client/log/log-batch.ts'
-import { batchOf } from '../../../src/client/records.ts'
+import { PartitionWork, type Task } from '../../../src/client/consumer/partition-work.ts'
+import { addRecords, batchOf, type FetchedRecord } from '../../../src/client/records.ts'
 import type { Random } from '../../kit/random.ts'
 
 export function consume(random: Random) {
@@ -24,10 +23,8 @@ export function consume(random: Random) {
   }
   const counts = { handled: 0, crashes: -1 }
   for (let committed = 0; committed < log.at(-1)!.next; counts.crashes++) {
-    const work = new PartitionWork<DecodedRecord>(order, (into, batch) =>
-      forEachRecord(batch, (offset, _, key) => into.push({ offset, key })),
-    )
-    const running: Task<DecodedRecord>[] = []
+    const work = new PartitionWork<FetchedRecord>(order, addRecords)
+    const running: Task<FetchedRecord>[] = []
     const left = records.filter(({ offset }) => offset >= committed)
     for (let position = committed, step = 0; left.length > 0 && (counts.crashes > 3 || !random.chance(60)); step++) {
       ok(step < 10_000, 'a record is never handled')

@@ -1,13 +1,14 @@
 // Writes keys and values as text, and reads them back.
 
+import { bufferOf } from '../../../base/lib/buffer-of.ts'
 import { base64Bytes, hexBytes } from '../../../base/lib/encoded-bytes.ts'
 import { InputError } from '../terminal.ts'
 
 export const ENCODINGS = ['hex', 'base64'] as const
 export type Encoding = (typeof ENCODINGS)[number]
 
-export function encoded(bytes: Uint8Array, encoding: Encoding): Buffer {
-  return Buffer.from(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding))
+export function encoded(bytes: Uint8Array, encoding: Encoding): string {
+  return bufferOf(bytes).toString(encoding)
 }
 
 /** Blanks around the text are ignored, and base64 may have either alphabet. */

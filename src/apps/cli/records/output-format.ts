@@ -1,63 +1,85 @@
-// Prints records by the string of `consume --format`.
-import type { FetchedRecord, RecordHeader } from '../../../client/records.ts'
+// Prints records by the string of `consume --format`, or by the fields of `--show`. Hot: a format is parsed once, and
+// its parts write straight into the output's buffer.
+import { ByteSource } from '../../../base/lib/byte-source.ts'
+import type { TextWriter } from '../../../base/lib/text-writer.ts'
+import { type PlacedRecord, RecordPlacer } from '../../../client/placed-record.ts'
 import { ENCODINGS, type Encoding, encoded } from './encodings.ts'
 import { type FormatPart, invalid, parseFormat } from './format-string.ts'
-import { timeOf } from './record-text.ts'
+import { safe, timeOf } from './record-text.ts'
 
-export interface Printed {
-  readonly topic: string
+/** This is how a key or a value is printed. `escaped` is for a terminal. */
+export type Showing = Encoding | 'escaped' | 'stored'
+
+/** This is what a format knows beside the record. */
+export interface Context {
+  readonly topic: ByteSource
   readonly partition: number
-  readonly record: FetchedRecord
   /** The record's number in the output, from 1. */
-  readonly number: number
-  /** Makes a key or a value without a modifier fit for the output. */
-  readonly shown: (bytes: Uint8Array) => Uint8Array
+  number: number
+  /** It applies to keys and values without a modifier. */
+  readonly showing: Showing
 }
 
-export type OutputFormat = (printed: Printed) => Uint8Array
+export type OutputFormat = (writer: TextWriter, record: PlacedRecord, context: Context) => void
 
-const NOTHING = Buffer.alloc(0)
-const BYTES: Readonly<Record<string, (printed: Printed) => Uint8Array | null>> = {
-  k: ({ record }) => record.key,
-  s: ({ record }) => record.value,
-  v: ({ record }) => record.value,
-}
+/** `--show` prints each of its fields by this format. */
+export const SHOWN_FIELDS = { topic: '%t', partition: '%p', offset: '%o', time: '%T{iso}', headers: '%h', key: '%k' }
+export type Field = keyof typeof SHOWN_FIELDS
+
+const PARTS: Readonly<Record<string, 'key' | 'value'>> = { k: 'key', s: 'value', v: 'value' }
 /** As in kcat, a null key or value has the length -1. rpk's `%V` gives it 0. */
-const NUMBERS: Readonly<Record<string, (printed: Printed) => number>> = {
-  p: ({ partition }) => partition,
-  o: ({ record }) => record.offset,
-  T: ({ record }) => record.timestampMs,
-  d: ({ record }) => record.timestampMs,
-  K: ({ record }) => record.key?.length ?? -1,
-  S: ({ record }) => record.value?.length ?? -1,
-  R: ({ record }) => record.value?.length ?? -1,
-  V: ({ record }) => record.value?.length ?? 0,
-  H: ({ record }) => record.headers.length,
-  i: ({ number }) => number,
+const NUMBERS: Readonly<Record<string, (record: PlacedRecord, context: Context) => number>> = {
+  p: (_, { partition }) => partition,
+  o: ({ offset }) => offset,
+  T: ({ timestampMs }) => timestampMs,
+  d: ({ timestampMs }) => timestampMs,
+  K: ({ keyLength }) => keyLength,
+  S: ({ valueLength }) => valueLength,
+  R: ({ valueLength }) => valueLength,
+  V: ({ valueLength }) => Math.max(0, valueLength),
+  H: ({ headers }) => headers.length,
+  i: (_, { number }) => number,
 }
-const FIELDS = ['t', ...Object.keys(BYTES), ...Object.keys(NUMBERS), 'h'].map((field) => `%${field}`).join(' ')
+const FIELDS = ['t', ...Object.keys(PARTS), ...Object.keys(NUMBERS), 'h'].map((field) => `%${field}`).join(' ')
 
 export function parseOutputFormat(text: string): OutputFormat {
   const parts = parseFormat(text).map(printerOf)
-  return (printed) => Buffer.concat(parts.map((part) => part(printed)))
+  return (writer, record, context) => {
+    for (const part of parts) part(writer, record, context)
+  }
+}
+
+/** The fields come before the value, separated by tabs. */
+export function formatShowing(fields: readonly Field[]): OutputFormat {
+  return parseOutputFormat(`${fields.map((field) => `${SHOWN_FIELDS[field]}\t`).join('')}%s\n`)
 }
 
 function printerOf(part: FormatPart): OutputFormat {
-  if ('literal' in part) return () => part.literal
+  if ('literal' in part) {
+    const literal = new ByteSource(part.literal)
+    const first = part.literal[0]!
+    return literal.length === 1 ? (writer) => writer.byte(first) : (writer) => writer.copy(literal)
+  }
   const { field, modifier } = part
-  if (field === 't' && modifier === undefined) return ({ topic }) => Buffer.from(topic)
+  if (field === 't' && modifier === undefined) return (writer, _, { topic }) => writer.copy(topic)
   if (field === 'h') return headersPrinter(modifier)
-  if (Object.hasOwn(NUMBERS, field)) {
-    const write = numberWriter(field, modifier ?? (field === 'R' ? 'big32' : 'ascii'))
-    return (printed) => write(NUMBERS[field]!(printed))
-  }
-  if (!Object.hasOwn(BYTES, field)) invalid(`%${field} is not one of ${FIELDS}`)
-  if (modifier !== undefined && !ENCODINGS.includes(modifier as Encoding))
+  if (Object.hasOwn(NUMBERS, field)) return numberPrinter(field, modifier ?? (field === 'R' ? 'big32' : 'ascii'))
+  if (!Object.hasOwn(PARTS, field)) invalid(`%${field} is not one of ${FIELDS}`)
+  const encoding = modifier as Encoding | undefined
+  if (encoding !== undefined && !ENCODINGS.includes(encoding))
     invalid(`%${field} takes {hex} or {base64}, not {${modifier}}`)
-  return (printed) => {
-    const bytes = BYTES[field]!(printed) ?? NOTHING
-    return modifier === undefined ? printed.shown(bytes) : encoded(bytes, modifier as Encoding)
-  }
+  return PARTS[field] === 'key'
+    ? (writer, { source, keyAt, keyLength }, { showing }) =>
+        writePart(writer, source, keyAt, keyLength, encoding ?? showing)
+    : (writer, { source, valueAt, valueLength }, { showing }) =>
+        writePart(writer, source, valueAt, valueLength, encoding ?? showing)
+}
+
+function writePart(writer: TextWriter, source: ByteSource, at: number, length: number, showing: Showing): void {
+  if (length <= 0) return
+  if (showing === 'stored') writer.copy(source, at, length)
+  else if (showing === 'escaped') writer.text(safe(source.range(at, length)))
+  else writer.text(encoded(source.range(at, length), showing))
 }
 
 /**
@@ -66,32 +88,43 @@ function printerOf(part: FormatPart): OutputFormat {
 function headersPrinter(format: string | undefined): OutputFormat {
   const first = parseOutputFormat(format ?? '%k=%v')
   const later = parseOutputFormat(format ?? ',%k=%v')
-  const asRecord = ({ key, keyBytes = Buffer.from(key), value }: RecordHeader) => ({
-    key: keyBytes,
-    value,
-    headers: [],
-  })
-  return (printed) =>
-    Buffer.concat(
-      printed.record.headers.map((header, i) =>
-        (i === 0 ? first : later)({ ...printed, record: { ...printed.record, ...asRecord(header) } }),
-      ),
-    )
+  const placer = new RecordPlacer()
+  return (writer, record, context) => {
+    let print = first
+    for (const header of record.headers) {
+      print(writer, placer.placeHeader(record, header), context)
+      print = later
+    }
+  }
 }
 
-function numberWriter(field: string, modifier: string): (value: number) => Uint8Array {
-  if (modifier === 'ascii') return (value) => Buffer.from(`${value}`)
-  if (modifier === 'iso' && 'Td'.includes(field)) return (value) => Buffer.from(timeOf(value))
+function numberPrinter(field: string, modifier: string): OutputFormat {
+  const numberOf = NUMBERS[field]!
+  if (modifier === 'ascii') return (writer, record, context) => writer.number(numberOf(record, context))
+  if (modifier === 'iso' && 'Td'.includes(field)) return timePrinter()
   const [, kind, bits] = /^(big|little|hex)(8|16|32|64)$/.exec(modifier === 'byte' ? 'big8' : modifier) ?? []
   if (kind === undefined)
     invalid(
       `%${field} takes {ascii}, {big32}, {little64}, {hex16} and the like, and a timestamp {iso}, not {${modifier}}`,
     )
-  return (value) => {
-    const all = Buffer.alloc(8)
+  const all = Buffer.alloc(8)
+  const bytes = all.subarray(8 - Number(bits) / 8)
+  return (writer, record, context) => {
+    const value = numberOf(record, context)
     all.writeInt32BE(Math.floor(value / 2 ** 32) | 0, 0)
     all.writeInt32BE(value | 0, 4)
-    const bytes = all.subarray(8 - Number(bits) / 8)
-    return kind === 'hex' ? encoded(bytes, 'hex') : kind === 'big' ? bytes : bytes.reverse()
+    if (kind === 'hex') writer.text(encoded(bytes, 'hex'))
+    else writer.bytes(kind === 'big' ? bytes : bytes.reverse())
+  }
+}
+
+/** The records of a batch often have one time, so the last text is kept. */
+function timePrinter(): OutputFormat {
+  let lastMs = Number.NaN
+  let text = Buffer.alloc(0)
+  return (writer, { timestampMs }) => {
+    if (timestampMs !== lastMs) text = Buffer.from(timeOf(timestampMs))
+    lastMs = timestampMs
+    writer.bytes(text)
   }
 }

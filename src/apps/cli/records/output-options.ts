@@ -4,9 +4,10 @@ import { type Decode, decoderOf } from '../schema/coding.ts'
 import type { RegistryOptions } from '../schema/registry-client.ts'
 import type { RecordStreams } from '../terminal.ts'
 import { ENCODINGS } from './encodings.ts'
-import { parseOutputFormat } from './output-format.ts'
+import { type Field, parseOutputFormat, SHOWN_FIELDS } from './output-format.ts'
 import type { OutputOptions } from './record-output.ts'
-import { FIELDS, type Field } from './record-text.ts'
+
+const FIELDS = Object.keys(SHOWN_FIELDS) as Field[]
 
 export interface PrintOptions extends RegistryOptions, OutputOptions {
   readonly decode?: boolean

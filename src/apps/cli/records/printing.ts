@@ -4,7 +4,8 @@ import { AcknowledgeType } from '../../../base/model/acknowledge-type.ts'
 import { GroupReading } from '../../../client/consumer/group-reading.ts'
 import type { ReadRange } from '../../../client/consumer/positions.ts'
 import { Reading } from '../../../client/consumer/reading.ts'
-import { addRecords, type FetchedRecord } from '../../../client/records.ts'
+import { RecordReader } from '../../../client/record-reader.ts'
+import type { FetchedRecord } from '../../../client/records.ts'
 import { BACKOFF_MS, onAbort } from '../../../client/routing/retries.ts'
 import { type TopicLeaders, topicsByName } from '../../../client/routing/topic-leaders.ts'
 import { ShareReading, type ShareTaker } from '../../../client/share/share-reading.ts'
@@ -33,7 +34,10 @@ export function readingOf({ topics, output, untilEnd, stopped }: Printing, range
     concurrency: 1,
     handlerTimeoutMs: Number.POSITIVE_INFINITY,
     isBulk: true,
-    decoderOf: () => addRecords,
+    freesRecords: true,
+    decoderOf: () => (records, batch) => {
+      for (const reader = new RecordReader(batch); reader.next();) records.push(reader.placed())
+    },
     handle: ({ task, partition: { topic, partition } }) => output.take(topic, partition, task.records),
     onError(error) {
       throw error

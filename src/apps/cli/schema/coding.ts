@@ -2,6 +2,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { RecordPart } from '../../../base/wire/schema-id.ts'
+import { type PlacedRecord, RecordPlacer } from '../../../client/placed-record.ts'
 import type { FetchedRecord } from '../../../client/records.ts'
 import type { Decoded, GetSchema, RecordCodecs } from '../../../services/registry/record-codecs.ts'
 import type { GivenRecord } from '../records/record-json.ts'
@@ -10,10 +11,9 @@ import { RegistryClient, type RegistryOptions, safeLines, splitVersion } from '.
 
 const UTF_8 = new TextDecoder()
 const NOTICES_MAX = 10
-/** A small record can decode to megabytes, so the records are handed on in parts of about this size. */
-const HELD_BYTES_MAX = 256 << 10
 
-export type Decode = (topic: string, records: readonly FetchedRecord[]) => AsyncIterable<FetchedRecord[]>
+/** The function for a topic returns a promise only while it fetches a schema. A result is valid until the next. */
+export type Decode = (topic: string) => (record: FetchedRecord) => PlacedRecord | Promise<PlacedRecord>
 export type Encode = (record: GivenRecord) => GivenRecord
 
 export interface EncodingOptions extends RegistryOptions {
@@ -38,7 +38,7 @@ export async function decoderOf(
   const codecs = await codecsOf(isDemanded ? getSchema : tolerant)
   const noticed = new Set<string>()
   const textOf = (decoded: Decoded | null, record: FetchedRecord, part: RecordPart) => {
-    if (decoded !== null && 'value' in decoded) return Buffer.from(decoded.value)
+    if (decoded !== null && 'value' in decoded) return decoded.value
     if (decoded !== null && noticed.size < NOTICES_MAX && !noticed.has(decoded.problem)) {
       noticed.add(decoded.problem)
       notify(
@@ -48,23 +48,21 @@ export async function decoderOf(
     return record[part]
   }
   const form = options.logicalTypes ? 'logical' : 'json'
-  return async function* (topic, records) {
+  const placer = new RecordPlacer()
+  const printedOf = (record: FetchedRecord, key: Decoded | null, value: Decoded | null) =>
+    placer.place(record, textOf(key, record, 'key'), textOf(value, record, 'value'))
+  return (topic) => {
     const decodeKey = codecs.decoder(topic, 'key', form)
     const decodeValue = codecs.decoder(topic, 'value', form)
-    const held: FetchedRecord[] = []
-    let heldBytes = 0
-    for (const record of records) {
-      const ofKey = decodeKey(record)
-      const key = textOf(ofKey !== null && 'then' in ofKey ? await ofKey : ofKey, record, 'key')
-      const ofValue = decodeValue(record)
-      const value = textOf(ofValue !== null && 'then' in ofValue ? await ofValue : ofValue, record, 'value')
-      held.push({ ...record, key, value })
-      heldBytes += (key?.length ?? 0) + (value?.length ?? 0)
-      if (heldBytes < HELD_BYTES_MAX) continue
-      yield held.splice(0)
-      heldBytes = 0
+    const withKey = (record: FetchedRecord, key: Decoded | null) => {
+      const value = decodeValue(record)
+      if (value === null || !('then' in value)) return printedOf(record, key, value)
+      return value.then((fetched) => printedOf(record, key, fetched))
     }
-    yield held
+    return (record) => {
+      const key = decodeKey(record)
+      return key === null || !('then' in key) ? withKey(record, key) : key.then((fetched) => withKey(record, fetched))
+    }
   }
 }
 

@@ -111,7 +111,7 @@ export class RegistryClient {
 
 /** Escapes what could control a terminal, and keeps the line ends. */
 export function safeLines(text: string): string {
-  return text.replace(/[^\n]+/g, (line) => Buffer.from(safe(Buffer.from(line))).toString())
+  return text.replace(/[^\n]+/g, (line) => safe(Buffer.from(line)))
 }
 
 /** A subject may have colons itself, so only a number or `latest` at the end is a version. */

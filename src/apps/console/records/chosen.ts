@@ -1,8 +1,10 @@
 // Reads whole records that a request names by partition and offset: to show one, to export them or to replay them.
 
+import { TextWriter } from '../../../base/lib/text-writer.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { RefusedError } from '../../../client/client.ts'
-import { recordToJson } from '../../../client/record-to-json.ts'
+import { RecordPlacer } from '../../../client/placed-record.ts'
+import { jsonLinesOf } from '../../../client/record-to-json.ts'
 import type { Link } from '../broker-link.ts'
 import { BadRequest, type Query } from '../query.ts'
 import { CSV_HEAD, csvLine } from './csv.ts'
@@ -39,7 +41,11 @@ export async function exportOf(link: Link, query: Query): Promise<Exported> {
   const { records, rest } = await readChosen(link, topic, query.text('records', POSITIONS_LENGTH_MAX))
   if (format === 'csv') return { text: head + records.map((record) => csvLine(topic, record)).join(''), rest }
   if (query.choice('uncommitted', ['no', 'yes']) === 'no') requireCommitted(records)
-  return { text: records.map((record) => `${recordToJson(topic, record.partition, record)}\n`).join(''), rest }
+  const writer = new TextWriter()
+  const placer = new RecordPlacer()
+  for (const record of records)
+    jsonLinesOf(topic, record.partition)(writer, placer.place(record, record.key, record.value))
+  return { text: writer.take().toString(), rest }
 }
 
 /** A copy has no mark of its transaction, so consumers would take it for committed. */

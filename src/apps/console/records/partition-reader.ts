@@ -10,9 +10,9 @@ import {
   batchLastOffset,
   batchRecordCount,
 } from '../../../base/wire/record-batch.ts'
-import { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import { hasSchemaId, type RecordPart } from '../../../base/wire/schema-id.ts'
-import { type FetchedRecord, recordAt } from '../../../client/records.ts'
+import { detached, RecordReader } from '../../../client/record-reader.ts'
+import type { FetchedRecord } from '../../../client/records.ts'
 import type { Decoded, DecodePart } from '../../../services/registry/record-codecs.ts'
 import type { Uncommitted } from './responses.ts'
 import { type BatchSource, fetchBatches, type StoredBatch } from './stored-batches.ts'
@@ -28,18 +28,19 @@ const READ_BYTES_MAX = 4 << 20
 const DECODING_MS_MAX = 250
 const PROBLEMS_MAX = 5
 
+export type DecodedParts = Readonly<Record<RecordPart, Decoded | null>>
+
 export interface StoredRecord extends FetchedRecord {
   readonly partition: number
   readonly transaction: Uncommitted | null
-  readonly decoded?: Readonly<Record<RecordPart, Decoded | null>>
+  readonly decoded?: DecodedParts | undefined
 }
 
 export interface Filter {
   /** Returns false only if no record of the uncompressed batch matches. */
   mayMatch(batch: Buffer): boolean
-  /** It may move the cursor through the record's headers. */
-  matches(batch: Buffer, cursor: RecordCursor): boolean
-  matchesDecoded(record: StoredRecord): boolean
+  /** The record is valid only during the call. */
+  matches(record: FetchedRecord, decoded: DecodedParts | undefined): boolean
 }
 
 /** Returns false to end the read after this record. */
@@ -114,27 +115,22 @@ export class PartitionReader {
       if (plain !== batch) freeNow(plain)
       return null
     }
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-    const cursor = new RecordCursor()
-    cursor.reset(bytes, view, 0, bytes.length)
-    while (cursor.next()) {
-      const offset = base + cursor.offsetDelta
-      if (offset >= to) break
-      if (offset < from) continue
+    const { partition } = this
+    for (const record = new RecordReader(bytes); record.next(from) && record.offset < to;) {
       this.searched++
-      if (decoders === null && this.#filter?.matches(bytes, cursor) === false) continue
-      cursor.rewindHeaders()
-      const { partition } = this
-      const record = Object.assign(recordAt(bytes, view, cursor), { partition, transaction })
-      if (decoders === null) {
-        if (visit(record)) continue
-        return offset
+      let decoded: DecodedParts | undefined
+      if (decoders !== null) {
+        const ofKey = decoders.key(record)
+        const key = ofKey !== null && 'then' in ofKey ? await ofKey : ofKey
+        const ofValue = decoders.value(record)
+        decoded = { key, value: ofValue !== null && 'then' in ofValue ? await ofValue : ofValue }
       }
-      const ofKey = decoders.key(record)
-      const key = ofKey !== null && 'then' in ofKey ? await ofKey : ofKey
-      const ofValue = decoders.value(record)
-      const value = ofValue !== null && 'then' in ofValue ? await ofValue : ofValue
-      if (!this.#visitDecoded(Object.assign(record, { decoded: { key, value } }), visit)) return offset
+      const isMatch = this.#filter?.matches(record, decoded) !== false
+      if (isMatch && !visit({ ...detached(record), partition, transaction, decoded })) return record.offset
+      if (decoded !== undefined && performance.now() >= this.#decodeUntilMs) {
+        this.bytes += READ_BYTES_MAX
+        return record.offset
+      }
     }
     return null
   }
@@ -145,12 +141,5 @@ export class PartitionReader {
     if (registry === undefined || !hasSchemaId(batch)) return null
     const codecs = await registry.codecs()
     return { key: codecs.decoder(topic, 'key', 'logical'), value: codecs.decoder(topic, 'value', 'logical') }
-  }
-
-  #visitDecoded(record: StoredRecord, visit: Visit): boolean {
-    if (this.#filter?.matchesDecoded(record) !== false && !visit(record)) return false
-    if (performance.now() < this.#decodeUntilMs) return true
-    this.bytes += READ_BYTES_MAX
-    return false
   }
 }

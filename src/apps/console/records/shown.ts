@@ -7,9 +7,11 @@
 import { bufferOf } from '../../../base/lib/buffer-of.ts'
 import type { ShownBytes } from '../../../base/model/shown-bytes.ts'
 import type { RecordPart } from '../../../base/wire/schema-id.ts'
+import type { FetchedRecord } from '../../../client/records.ts'
 import { shownBytes } from '../../../client/shown-bytes.ts'
+import type { Decoded } from '../../../services/registry/record-codecs.ts'
 import type { Query } from '../query.ts'
-import type { Filter, StoredRecord } from './partition-reader.ts'
+import type { DecodedParts, Filter, StoredRecord } from './partition-reader.ts'
 import type { Message } from './responses.ts'
 
 /** The limits for each key, value and header of a message. */
@@ -19,6 +21,11 @@ export interface Size {
 }
 
 type Finder = (part: Uint8Array | string) => boolean
+
+interface Term {
+  readonly isIn: Finder
+  readonly place: 'any' | 'headers' | RecordPart
+}
 
 export function messageFrom(record: StoredRecord, { bytesMax, headersMax }: Size): Message {
   const { partition, offset, timestampMs, headers, transaction } = record
@@ -37,18 +44,17 @@ export function messageFrom(record: StoredRecord, { bytesMax, headersMax }: Size
 }
 
 function shownPart(record: StoredRecord, part: RecordPart, bytesMax: number): ShownBytes | null {
-  const readable = readablePart(record, part)
-  const shown = shownBytes(typeof readable === 'string' ? Buffer.from(readable) : readable, bytesMax)
   const decoded = record.decoded?.[part]
+  const readable = textOf(decoded) ?? record[part]
+  const shown = shownBytes(typeof readable === 'string' ? Buffer.from(readable) : readable, bytesMax)
   if (!shown || !decoded) return shown
   return 'value' in decoded
     ? { ...shown, storedBytes: record[part]!.length, schema: { id: decoded.id } }
     : { ...shown, schema: decoded }
 }
 
-function readablePart(record: StoredRecord, part: RecordPart): Uint8Array | string | null {
-  const decoded = record.decoded?.[part]
-  return decoded && 'value' in decoded ? decoded.value : record[part]
+function textOf(decoded: Decoded | null | undefined): string | null {
+  return decoded && 'value' in decoded ? decoded.value : null
 }
 
 /** Returns null if the query asks for all records. A record must match both `key` and `text`. */
@@ -61,27 +67,24 @@ export function filterOf(query: Query): Filter | null {
   if (terms.length === 0) return null
   return {
     mayMatch: (batch) => terms.every(({ isIn }) => isIn(batch)),
-    matchesDecoded: (record) =>
-      terms.every(({ isIn, place }) => {
-        const has = (part: Uint8Array | string | null) => part !== null && isIn(part)
-        const looksIn = (part: typeof place) => place === 'any' || place === part
-        if (looksIn('key') && has(readablePart(record, 'key'))) return true
-        if (looksIn('value') && has(readablePart(record, 'value'))) return true
-        return looksIn('headers') && record.headers.some(({ key, value }) => has(key) || has(value))
-      }),
-    matches: (batch, cursor) =>
-      terms.every(({ isIn, place }) => {
-        const has = (at: number, length: number) => length > 0 && isIn(batch.subarray(at, at + length))
-        const looksIn = (part: typeof place) => place === 'any' || place === part
-        if (looksIn('key') && has(cursor.keyOffset, cursor.keyLength)) return true
-        if (looksIn('value') && has(cursor.valueOffset, cursor.valueLength)) return true
-        while (looksIn('headers') && cursor.nextHeader()) {
-          if (has(cursor.headerKeyOffset, cursor.headerKeyLength)) return true
-          if (has(cursor.headerValueOffset, cursor.headerValueLength)) return true
-        }
-        return false
-      }),
+    matches(record, decoded) {
+      for (const term of terms) if (!hasTerm(record, decoded, term)) return false
+      return true
+    },
   }
+}
+
+function hasTerm(record: FetchedRecord, decoded: DecodedParts | undefined, { isIn, place }: Term) {
+  const isAnywhere = place === 'any'
+  if ((isAnywhere || place === 'key') && has(textOf(decoded?.key) ?? record.key, isIn)) return true
+  if ((isAnywhere || place === 'value') && has(textOf(decoded?.value) ?? record.value, isIn)) return true
+  if (!isAnywhere && place !== 'headers') return false
+  for (const header of record.headers) if (isIn(header.keyBytes ?? header.key) || has(header.value, isIn)) return true
+  return false
+}
+
+function has(part: Uint8Array | string | null, isIn: Finder): boolean {
+  return part !== null && isIn(part)
 }
 
 function exactFinder(text: string): Finder {

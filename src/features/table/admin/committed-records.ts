@@ -91,7 +91,11 @@ export function copyOf({ key, value, headers, ...rest }: KeyedRecord): KeyedReco
     ...rest,
     key: Buffer.from(key),
     value: value && Buffer.from(value),
-    headers: headers.map((header) => ({ key: header.key, value: header.value && Buffer.from(header.value) })),
+    headers: headers.map((header) => ({
+      key: header.key,
+      ...(header.keyBytes && { keyBytes: Buffer.from(header.keyBytes) }),
+      value: header.value && Buffer.from(header.value),
+    })),
   }
 }
 

@@ -10,12 +10,11 @@ import {
   batchProducerId,
   batchRecordCount,
 } from '../../../base/wire/record-batch.ts'
-import type { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import type { FetchBudget } from '../../../client/consumer/fetcher.ts'
 import { Reading } from '../../../client/consumer/reading.ts'
 import { isAbortMarker } from '../../../client/fetched-batches.ts'
-import { forEachRecord } from '../../../client/log/log-batch.ts'
 import type { LogRecord } from '../../../client/log/records.ts'
+import { RecordReader } from '../../../client/record-reader.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 
 export interface KeyedRecord extends LogRecord {
@@ -64,7 +63,7 @@ interface BatchPart {
   readonly key: null
   readonly isLast: boolean
   /** The parts of a batch share this. */
-  readonly batch: { readonly bytes: Uint8Array; cursor?: RecordCursor }
+  readonly batch: { readonly bytes: Uint8Array; reader?: RecordReader }
 }
 
 export class Feed {
@@ -125,7 +124,7 @@ export class Feed {
   }
 
   #decode(partition: number, part: BatchPart): FedBatch {
-    const { bytes, cursor } = part.batch
+    const { bytes, reader } = part.batch
     const view = viewOf(bytes)
     const position = this.#positions.get(partition)!
     const baseOffset = batchBaseOffset(view, 0)
@@ -139,7 +138,7 @@ export class Feed {
       partition,
       nextOffset,
       leaderEpoch: batchLeaderEpoch(view, 0),
-      hasGap: cursor === undefined && (baseOffset > position || recordCount < endOffset - baseOffset),
+      hasGap: reader === undefined && (baseOffset > position || recordCount < endOffset - baseOffset),
       records,
       producerId: batchIsTransactional(view, 0) ? batchProducerId(view, 0) : -1,
       outcome: !isControl || recordCount === 0 ? null : isAbortMarker(bytes, view) ? 'aborted' : 'committed',
@@ -152,15 +151,12 @@ export class Feed {
     const records: KeyedRecord[] = []
     if (wanted !== undefined && !Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(wanted))
       return records
-    batch.cursor = forEachRecord(
-      bytes,
-      (offset, timestamp, key, value, headers) => {
-        if (key !== null && offset >= fromOffset && (wanted === undefined || wanted.equals(key)))
-          records.push({ offset, timestamp, key, value, headers })
-      },
-      isLast ? Number.POSITIVE_INFINITY : PART_RECORDS,
-      batch.cursor,
-    )
+    batch.reader ??= new RecordReader(bytes)
+    for (let count = 0; (isLast || count < PART_RECORDS) && batch.reader.next(); count++) {
+      const { offset, timestampMs: timestamp, key, value, headers } = batch.reader
+      if (key !== null && offset >= fromOffset && (wanted === undefined || wanted.equals(key)))
+        records.push({ offset, timestamp, key, value, headers })
+    }
     return records
   }
 }

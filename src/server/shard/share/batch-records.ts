@@ -16,26 +16,33 @@ import {
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
 
 /**
- * Visits each record, whose fields are positions in `bytes`. Returns false if it comes to one that cannot be read: a
- * topic need not check the records of compressed batches.
+ * Calls `read` with the batch without compression. Returns false if that comes to a record that cannot be read: a topic
+ * need not check the records of compressed batches.
  */
-export function forEachRecord(
-  batch: Uint8Array,
-  visit: (offset: number, record: RecordCursor, bytes: Uint8Array) => void,
-): boolean {
+export function readRecords(batch: Uint8Array, read: (bytes: Uint8Array) => void): boolean {
   const bytes = plainBatch(batch)
   if (bytes === null) return false
-  const view = viewOf(bytes)
-  const baseOffset = batchBaseOffset(view, 0)
   try {
-    const cursor = new RecordCursor()
-    cursor.reset(bytes, view, 0, bytes.length)
-    while (cursor.next()) visit(baseOffset + cursor.offsetDelta, cursor, bytes)
+    read(bytes)
     return true
   } catch (error) {
     if (error instanceof DecodeError) return false
     throw error
   }
+}
+
+/** Visits each record, whose fields are positions in `bytes`. The result is that of `readRecords`. */
+export function forEachRecord(
+  batch: Uint8Array,
+  visit: (offset: number, record: RecordCursor, bytes: Uint8Array) => void,
+): boolean {
+  return readRecords(batch, (bytes) => {
+    const view = viewOf(bytes)
+    const baseOffset = batchBaseOffset(view, 0)
+    const cursor = new RecordCursor()
+    cursor.reset(bytes, view, 0, bytes.length)
+    while (cursor.next()) visit(baseOffset + cursor.offsetDelta, cursor, bytes)
+  })
 }
 
 /** Returns the batch without compression, or null if it cannot be decompressed. */

@@ -7,9 +7,10 @@ import { BATCH_HEADER_BYTES, batchLastOffset } from '../../../base/wire/record-b
 import type { RecordToAppend } from '../../../base/wire/record-batch-builder.ts'
 import { encodeText } from '../../../base/wire/text.ts'
 import { letterDigest, SEAL_HEADER, sealOf } from '../../../client/dead-letter-seals.ts'
-import { type FetchedRecord, recordAt } from '../../../client/records.ts'
+import { detached, RecordReader } from '../../../client/record-reader.ts'
+import type { FetchedRecord } from '../../../client/records.ts'
 import type { DeadLetter } from '../../../groups/share/contract.ts'
-import { forEachRecord } from './batch-records.ts'
+import { readRecords } from './batch-records.ts'
 
 /** The lengths and deltas of a record, and the lengths of a header, take no more. */
 const RECORD_OVERHEAD_BYTES = 32
@@ -104,12 +105,18 @@ class Copies {
     this.#firstOffset = from
     this.#lastOffset = batch === null ? from : batchLastOffset(viewOf(batch), 0)
     if (batch === null) return
-    let at = 0
-    forEachRecord(batch, (offset, cursor, bytes) => {
-      while (at < letters.length && letters[at]!.lastOffset < offset) at++
-      if (offset < from || offset > this.#lastOffset || offset < (letters[at]?.firstOffset ?? offset + 1)) return
-      if (this.#copies.size === RECORDS_MAX) this.#lastOffset = offset - 1
-      else this.#copies.set(offset, copyOf(recordAt(bytes, viewOf(bytes), cursor)))
+    readRecords(batch, (bytes) => {
+      const record = new RecordReader(bytes)
+      for (let at = 0; at < letters.length && record.next(Math.max(from, letters[at]!.firstOffset));) {
+        const { offset } = record
+        while (at < letters.length && letters[at]!.lastOffset < offset) at++
+        if (offset > this.#lastOffset || offset < (letters[at]?.firstOffset ?? offset + 1)) continue
+        if (this.#copies.size === RECORDS_MAX) {
+          this.#lastOffset = offset - 1
+          return
+        }
+        this.#copies.set(offset, copyOf(detached(record)))
+      }
     })
   }
 }

@@ -1,12 +1,15 @@
 // How `consume` handles a leader's responses: which records it prints, and where it resumes.
 import { expect, test } from 'vitest'
-import { recordToLine } from '../../../../src/apps/cli/records/record-text.ts'
+import { formatShowing } from '../../../../src/apps/cli/records/output-format.ts'
+import { ByteSource } from '../../../../src/base/lib/byte-source.ts'
 import { crc32c } from '../../../../src/base/lib/crc32c.ts'
+import { TextWriter } from '../../../../src/base/lib/text-writer.ts'
 import { BATCH_CRC_FROM, ControlType, TRANSACTIONAL } from '../../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../../src/base/wire/record-batch-builder.ts'
 import { type Origin, PartitionPosition } from '../../../../src/client/consumer/partition-position.ts'
 import { readBatches } from '../../../../src/client/fetched-batches.ts'
-import { recordToJson } from '../../../../src/client/record-to-json.ts'
+import { RecordReader } from '../../../../src/client/record-reader.ts'
+import { jsonLinesOf } from '../../../../src/client/record-to-json.ts'
 import { batchOf } from '../../../../src/client/records.ts'
 
 const data = (baseOffset: number, producerId: number) =>
@@ -41,11 +44,19 @@ test("a header's name that is not UTF-8 keeps its bytes, and a time beyond all d
   const batch = Buffer.from(batchOf([{ value: 'a', timestampMs: 9e15, headers: [{ key: 'caf?', value: null }] }]))
   batch[batch.lastIndexOf('?')] = 0xe9
   batch.writeUInt32BE(crc32c(batch, BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0), BATCH_CRC_FROM - 4)
-  const record = readBatches(batch, [])!.records[0]!
-  expect(recordToLine('t', 0, record, ['time', 'headers'], (bytes) => bytes).toString('latin1')).toBe(
-    '9000000000000000\tcaf\xe9=\ta\n',
-  )
-  expect(JSON.parse(recordToJson('t', 0, record)).headers).toEqual([{ key: { base64: 'Y2Fm6Q==' }, value: null }])
+  const reader = new RecordReader(batch)
+  reader.next()
+  const record = reader.placed()
+  const writer = new TextWriter()
+  formatShowing(['time', 'headers'])(writer, record, {
+    topic: ByteSource.ofText('t'),
+    partition: 0,
+    number: 1,
+    showing: 'stored',
+  })
+  expect(writer.take().toString('latin1')).toBe('9000000000000000\tcaf\xe9=\ta\n')
+  jsonLinesOf('t', 0)(writer, record)
+  expect(JSON.parse(`${writer.take()}`).headers).toEqual([{ key: { base64: 'Y2Fm6Q==' }, value: null }])
 })
 
 function located(origin: Origin, start: number, untilEnd = false) {
