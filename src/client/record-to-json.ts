@@ -2,6 +2,7 @@
 // Pure. Hot: text goes from bytes to bytes, with the escapes of `JSON.stringify`, and becomes no string.
 import { isUtf8 } from 'node:buffer'
 import { ByteSource } from '../base/lib/byte-source.ts'
+import { BACKSLASH, plainCountOf, QUOTE } from '../base/lib/json-strings.ts'
 import type { TextWriter } from '../base/lib/text-writer.ts'
 import { type PlacedRecord, RecordPlacer } from './placed-record.ts'
 
@@ -15,8 +16,6 @@ const NEXT_HEADER = ByteSource.ofText('},{"key":')
 const HEADERS_END = ByteSource.ofText('}]')
 const END = ByteSource.ofText('}\n')
 const NULL = ByteSource.ofText('null')
-const QUOTE = 0x22
-const BACKSLASH = 0x5c
 const LETTER_U = 0x75
 const ESCAPE_BYTES_MAX = 6
 /** This has the letter that follows the backslash in a byte's escape, or 0 for a byte that stands for itself. */
@@ -105,14 +104,4 @@ function writeEscaped(writer: TextWriter, bytes: DataView, from: number, end: nu
   }
   writer.length = to
   return (bits & 0x8080_8080) === 0
-}
-
-/**
- * Returns how many of the word's four bytes come before a control, a quote or a backslash. A subtraction borrows from
- * the top bit of such a byte, and of no earlier one.
- */
-function plainCountOf(word: number): number {
-  const borrows = (word - 0x2020_2020) | ((word ^ 0x2222_2222) - 0x0101_0101) | ((word ^ 0x5c5c_5c5c) - 0x0101_0101)
-  const marks = borrows & ~word & 0x8080_8080
-  return marks === 0 ? 4 : (31 - Math.clz32(marks & -marks)) >> 3
 }

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { recordFromJson } from '../../../src/apps/cli/records/record-json.ts'
 import type { Message } from '../../../src/apps/console/records/responses.ts'
 import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
+import { ByteSource } from '../../../src/base/lib/byte-source.ts'
 import { crc32c } from '../../../src/base/lib/crc32c.ts'
 import { Codec } from '../../../src/base/model/codec.ts'
 import { partitionOfKey } from '../../../src/client/partitioner.ts'
@@ -197,7 +198,7 @@ test('a replay and an export as JSON lines keep every byte, in portions', async 
   const read = text
     .trimEnd()
     .split('\n')
-    .map((line: string) => recordFromJson(Buffer.from(line)))
+    .map((line: string) => recordFromJson(ByteSource.ofText(line)))
   const exactly = (list: typeof records) =>
     list.map(({ key, value, headers }) => [key?.toString('hex'), value?.toString('latin1'), headers])
   expect(exactly(read)).toEqual(exactly(records))

@@ -92,7 +92,7 @@ export function checkLimits(record: GivenRecord, topic: string, limits: Limits, 
 
   // Only a record that may be too large is encoded for this. A codec makes none twice as long.
   if (bytesAtMost(record) * (codec === Codec.None ? 1 : 2) <= limits.batchBytesMax) return
-  const plain = batchOf([record])
+  const plain = batchOf([{ ...record, timestampMs }])
   const sent = codec === Codec.None ? plain : compressedBatch(plain, codec, () => 0)
   const bytes = Math.max(sent.length, limits.storesUncompressed ? plain.length : 0)
   if (bytes > limits.batchBytesMax) throw beyond(`its ${bytes} bytes are too many`, topic, 'max.message.bytes')
@@ -100,7 +100,6 @@ export function checkLimits(record: GivenRecord, topic: string, limits: Limits, 
 
 function bytesAtMost({ key, value, headers }: GivenRecord): number {
   let bytes = BATCH_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
-  if (headers === undefined) return bytes
   for (const header of headers) bytes += HEADER_OVERHEAD_BYTES + 3 * header.key.length + (header.value?.length ?? 0)
   return bytes
 }
@@ -123,7 +122,7 @@ export function checkAge({ timestampMs }: GivenRecord, topic: string, limits: Li
 }
 
 /** A broker takes any other value for a time that has passed. */
-export function checkHeaders(headers: readonly RecordHeader[] = []): void {
+export function checkHeaders(headers: readonly RecordHeader[]): void {
   for (const { key, value } of headers) {
     if (key === DELIVER_AT_HEADER && !/^\d+$/.test(Buffer.from(value ?? []).toString('latin1')))
       throw new InputError(`the header ${DELIVER_AT_HEADER} takes milliseconds since 1970, in decimal digits`)

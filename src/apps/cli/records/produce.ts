@@ -1,5 +1,6 @@
 // `millrace produce`: lines of the standard input, or whole files, become records.
 
+import { isUtf8 } from 'node:buffer'
 import type { Readable } from 'node:stream'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { NamedValue } from '../../../client/admin/configs.ts'
@@ -15,12 +16,12 @@ import { withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
 import { checkHeaders, limitsOf, PLACINGS } from './admission.ts'
 import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
-import { type InputFormat, type LineFields, parseInputFormat } from './input-format.ts'
-import { Lines } from './lines.ts'
+import { type InputFormat, parseInputFormat } from './input-format.ts'
+import { indexIn, Lines, type ReadLine } from './lines.ts'
 import { isKnown } from './new-topics.ts'
 import { readFiles } from './record-files.ts'
 import { type GivenRecord, recordFromJson } from './record-json.ts'
-import { inLine, type NumberedRecord, Target, type TargetOptions } from './target.ts'
+import { inLine, Target, type TargetOptions } from './target.ts'
 
 interface ProduceOptions extends EncodingOptions, TargetOptions {
   readonly keySeparator?: string
@@ -35,7 +36,10 @@ interface ProduceOptions extends EncodingOptions, TargetOptions {
 }
 
 /** Turns a line into a record. Returns null for a line that is skipped. */
-type ReadRecord = (line: Buffer) => GivenRecord | null
+type ReadRecord = ReadLine<GivenRecord | null>
+
+/** The batches close after each read, so Node's 64 KiB would make many small requests. */
+const FILE_READ_BYTES = 1 << 20
 
 export function addProduceCommand(parent: Command, terminal: Terminal): void {
   withRegistry(bootstrapped(parent.command('produce').description('Produce each line of standard input as a record.')))
@@ -117,7 +121,10 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
       await showingProgress(isTyped ? {} : terminal, sample, async () => {
         try {
           for (const record of given ?? []) target.sender!.add(record)
-          if (given === null) await sendLines(input, new Lines(options.raw === true, options.json), target, readRecord)
+          if (given !== null) return
+          // This returns nothing yet, and raises the size of all reads. A pipe would hold its lines back for it.
+          if (inputRead?.()) input.read(FILE_READ_BYTES)
+          await sendLines(input, new Lines(options.raw === true, options.json), target, readRecord)
         } finally {
           // The records before an invalid line are still produced.
           await target.sender?.end()
@@ -135,19 +142,28 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
 }
 
 async function sendLines(input: Readable, lines: Lines, target: Target, read: ReadRecord): Promise<void> {
-  const send = async (taken: Iterable<Buffer>) => {
-    const records: NumberedRecord[] = []
-    try {
-      for (const line of taken) {
-        const record = inLine(lines.number, () => read(line))
-        if (record !== null) records.push({ record, number: lines.number })
+  const send = async (bytes: Buffer | null) => {
+    const records: GivenRecord[] = []
+    const numbers: number[] = []
+    const onLine: ReadLine<void> = (source, from, end) => {
+      try {
+        const record = read(source, from, end)
+        if (record === null) return
+        records.push(record)
+        numbers.push(lines.number)
+      } catch (error) {
+        throw inLine(lines.number, error)
       }
+    }
+    try {
+      if (bytes === null) lines.end(onLine)
+      else lines.take(bytes, onLine)
     } finally {
-      await target.send(records)
+      await target.send(records, numbers)
     }
   }
-  for await (const bytes of input) await send(lines.take(bytes))
-  await send(lines.end())
+  for await (const bytes of input) await send(bytes)
+  await send(null)
 }
 
 /** Resolves to null if the records come from standard input. Every file is read before anything is produced. */
@@ -167,45 +183,54 @@ function commonOf({ key, encoding, partition, header = [] }: ProduceOptions) {
 }
 
 function readerOf(options: ProduceOptions): ReadRecord {
-  const { json, keySeparator, format, encoding, tombstone } = options
+  const { json, raw, keySeparator, format, encoding, tombstone } = options
   const common = commonOf(options)
-  const { partition, headers } = common
+  const { headers } = common
   if (json) {
-    return (line) => {
-      const record = recordFromJson(line)
-      if (record === null) return null
-      return {
-        ...record,
-        ...(partition !== null && { partition, isCopy: false }),
-        headers: [...(record.headers ?? []), ...headers],
-      }
+    return (source, from, end) => {
+      if (raw && !isUtf8(source.range(from, end - from)))
+        throw new InputError('it is not UTF-8: save it as UTF-8, or give bytes as {"base64": "…"}')
+      const record = recordFromJson(source, from, end)
+      if (record === null || (common.partition === null && headers.length === 0)) return record
+      const { key, value, timestampMs } = record
+      const partition = common.partition ?? record.partition
+      const isCopy = common.partition === null && record.isCopy === true
+      return { key, value, headers: record.headers.concat(headers), partition, timestampMs, isCopy }
     }
   }
-  const recordOf = ({ value, ...fields }: LineFields): GivenRecord => {
+  const recordOf = (value?: Buffer, key = common.key, partition = common.partition, timestampMs?: number) => {
     if (value === undefined && !tombstone)
       throw new InputError('--format has no %v: add --tombstone to produce tombstones')
-    return { ...common, ...fields, value: value === undefined || (tombstone && value.length === 0) ? null : value }
+    const isTombstone = value === undefined || (tombstone && value.length === 0)
+    return { key, value: isTombstone ? null : value, headers, partition, timestampMs }
   }
-  if (format !== undefined) return (line) => (line.length === 0 ? null : recordOf(format(line, encoding)))
-  if (keySeparator === undefined) return (line) => recordOf({ value: decoded(line, encoding) })
+  if (format !== undefined) {
+    return (source, from, end) => {
+      if (from === end) return null
+      const { key, value, partition, timestampMs } = format(source, from, end, encoding)
+      return recordOf(value, key, partition, timestampMs)
+    }
+  }
+  const partOf: ReadLine<Buffer> = (source, from, end) => decoded(source.range(from, end - from), encoding)
+  if (keySeparator === undefined) return (source, from, end) => recordOf(partOf(source, from, end))
   // A tab is hard to type in a shell, so `\t` stands for it.
   const separator = Buffer.from(keySeparator.replaceAll('\\t', '\t'))
-  return (line) => {
-    const at = line.indexOf(separator)
-    if (at < 0 && /^[ \t]*$/.test(line.toString('latin1'))) return null
+  return (source, from, end) => {
+    const at = indexIn(source, separator, from, end)
+    if (at < 0 && /^[ \t]*$/.test(source.bytes.toString('latin1', from, end))) return null
     if (at < 0) throw new InputError(`it has no '${keySeparator}' after a key`)
-    return recordOf({
-      key: decoded(line.subarray(0, at), encoding),
-      value: decoded(line.subarray(at + separator.length), encoding),
-    })
+    const key = partOf(source, from, at)
+    return recordOf(partOf(source, at + separator.length, end), key)
   }
 }
 
 /** A blank line is not JSON, and is skipped unless it stands for a tombstone. */
 function encodingReader(read: ReadRecord, encode: Encode): ReadRecord {
-  return (line) => {
-    const record = read(line)
-    return record === null || (record.value !== null && line.every(isBlank)) ? null : encode(record)
+  return (source, from, end) => {
+    const record = read(source, from, end)
+    let at = from
+    while (at < end && isBlank(source.bytes[at]!)) at++
+    return record === null || (record.value !== null && at === end) ? null : encode(record)
   }
 }
 

@@ -6,16 +6,19 @@ import { AppendRefusedError, type EngineError, RecordTooLargeError } from '../..
 import { IdempotentIdentity } from '../../../client/producer/identity.ts'
 import { accumulatorWithin, Sender } from '../../../client/producer/sender.ts'
 import type { TopicTargets } from '../../../client/producer/topic-targets.ts'
-import type { RecordToProduce } from '../../../client/records.ts'
+import type { RecordHeader } from '../../../client/records.ts'
 import { Failures, RETRY_TIMEOUT_MS } from '../../../client/routing/retries.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { InputError } from '../terminal.ts'
 
 const UNWRITTEN_BYTES_MAX = 16 << 20
 
-export interface OutgoingRecord extends RecordToProduce {
+export interface OutgoingRecord {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
+  readonly headers: readonly RecordHeader[]
+  /** The default is the present time. */
+  readonly timestampMs?: number | undefined
   /** Null leaves the choice to the sender. */
   readonly partition: number | null
 }

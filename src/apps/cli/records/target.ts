@@ -18,12 +18,6 @@ export interface TargetOptions {
   readonly force?: boolean
 }
 
-export interface NumberedRecord {
-  readonly record: GivenRecord
-  /** This is the number of its line. */
-  readonly number: number
-}
-
 export class Target {
   /** It is null while the topic is missing, and no line has shown whether the input is a copy. */
   sender: RecordSender | null = null
@@ -51,32 +45,37 @@ export class Target {
     this.#codec = codecNamed(options.compression ?? '') ?? Codec.None
   }
 
-  /** Resolves when more records may come. */
-  async send(records: readonly NumberedRecord[]): Promise<void> {
+  /** `numbers` has the line of each record. Resolves when more records may come. */
+  async send(records: readonly GivenRecord[], numbers: readonly number[]): Promise<void> {
     if (records.length === 0) return
-    const hasCopies = records.some(({ record }) => record.isCopy)
-    const sender = this.sender ?? (await this.#open(hasCopies ? openForCopies : openNew))
-    const admitted = this.#admit(records, this.#limits!)
+    const sender = this.sender ?? (await this.#open(records.some(({ isCopy }) => isCopy) ? openForCopies : openNew))
+    const admitted = this.#admit(records, numbers, this.#limits!)
     this.#hasSent = true
-    for (const { record, number } of admitted) inLine(number, () => sender.add(record))
+    let i = 0
+    try {
+      for (; i < admitted.length; i++) sender.add(admitted[i]!)
+    } catch (error) {
+      throw inLine(numbers[i]!, error)
+    }
     await sender.room()
   }
 
-  #admit(records: readonly NumberedRecord[], limits: Limits): NumberedRecord[] {
+  #admit(records: readonly GivenRecord[], numbers: readonly number[], limits: Limits): GivenRecord[] {
     const { topic } = this.#leaders
     const wallMs = Date.now()
-    const admit = (record: GivenRecord) => {
-      if (record.isCopy && this.#isNew) throw missingTopicError(topic)
-      checkHeaders(record.headers)
-      if (!this.#options.force) checkAge(record, topic, limits, wallMs)
-      checkLimits(record, topic, limits, this.#codec, wallMs)
-      return placed(record, this.#leaders, this.#options.placeBy)
-    }
+    const admitted: GivenRecord[] = []
     try {
-      return records.map(({ record, number }) => ({ record: inLine(number, () => admit(record)), number }))
+      for (const record of records) {
+        if (record.isCopy && this.#isNew) throw missingTopicError(topic)
+        checkHeaders(record.headers)
+        if (!this.#options.force) checkAge(record, topic, limits, wallMs)
+        checkLimits(record, topic, limits, this.#codec, wallMs)
+        admitted.push(placed(record, this.#leaders, this.#options.placeBy))
+      }
+      return admitted
     } catch (error) {
-      if (!this.#hasSent) throw error
-      throw new InputError(`${(error as Error).message}. Then go on from line ${records[0]!.number}`)
+      const refusal = inLine(numbers[admitted.length]!, error)
+      throw this.#hasSent ? new InputError(`${refusal.message}. Then go on from line ${numbers[0]}`) : refusal
     }
   }
 
@@ -90,10 +89,7 @@ export class Target {
   }
 }
 
-export function inLine<Result>(number: number, action: () => Result): Result {
-  try {
-    return action()
-  } catch (error) {
-    throw new InputError(`line ${number}: ${(error as Error).message}`)
-  }
+/** Returns the error with the number of its line. */
+export function inLine(number: number, error: unknown): InputError {
+  return new InputError(`line ${number}: ${(error as Error).message}`)
 }

@@ -1,15 +1,29 @@
 // How `produce` parses its input: as lines, and as JSON records.
 import { describe, expect, test } from 'vitest'
 import { JsonReader } from '../../../../src/apps/cli/records/json-reader.ts'
-import { Lines } from '../../../../src/apps/cli/records/lines.ts'
+import { Lines, type ReadLine } from '../../../../src/apps/cli/records/lines.ts'
 import { recordFromJson } from '../../../../src/apps/cli/records/record-json.ts'
+import { ByteSource } from '../../../../src/base/lib/byte-source.ts'
 import { seededFractions } from '../../../kit/random.ts'
+
+function linesIn(lines: Lines, reads: readonly Buffer[]): Buffer[] {
+  const found: Buffer[] = []
+  const onLine: ReadLine<void> = (source, from, end) => found.push(source.range(from, end - from))
+  for (const bytes of reads) lines.take(bytes, onLine)
+  lines.end(onLine)
+  return found
+}
+
+/** The line lies between bytes that would go on with it. */
+function read(line: string) {
+  const source = ByteSource.ofText(`{${line}"}`)
+  return recordFromJson(source, 1, source.length - 2)
+}
 
 describe('lines', () => {
   const linesOf = (input: string | Buffer, isRaw = false) => {
-    const lines = new Lines(isRaw)
     const bytes = typeof input === 'string' ? Buffer.from(input, 'latin1') : input
-    return [...lines.take(bytes), ...lines.end()].map((line) => line.toString('latin1'))
+    return linesIn(new Lines(isRaw), [bytes]).map((line) => line.toString('latin1'))
   }
 
   test.each([
@@ -35,8 +49,8 @@ describe('lines', () => {
   })
 
   test('a character may lie across two reads', () => {
-    const lines = new Lines(false)
-    expect([...Buffer.from('\ufeffé€\r\n')].flatMap((byte) => [...lines.take(Buffer.of(byte))]).join()).toBe('é€')
+    const reads = [...Buffer.from('\ufeffé€\r\n')].map((byte) => Buffer.of(byte))
+    expect(linesIn(new Lines(false), reads).join()).toBe('é€')
   })
 
   test('raw lines keep every byte', () => {
@@ -46,8 +60,6 @@ describe('lines', () => {
 })
 
 describe('JSON', () => {
-  const read = (line: string) => recordFromJson(Buffer.from(line))
-
   test.each([
     '{"id":12345678901234567890, "id":1.10,"2":-0,"1":1E400}',
     '[ "\\u00e9", "\\ud800", "é" ]',
@@ -70,6 +82,16 @@ describe('JSON', () => {
     })
   })
 
+  test('a string has the text that JSON.parse gives it', () => {
+    const random = seededFractions(1)
+    const pieces = ['a', 'abcde', 'é', '\\"', '\\\\', '\\/', '\\b', '\\n', '\\u0000', '\\u20AC', '\\ud83d\\ude00', 'u']
+    for (let count = 0; count < 500; count++) {
+      const json = `"${Array.from({ length: count % 20 }, () => pieces[Math.floor(random() * pieces.length)]).join('')}"`
+      const { key, value } = read(`{"k\\u0065y":${json},"value":${json}}`)!
+      expect([`${key}`, `${value}`]).toEqual([JSON.parse(json), JSON.parse(json)])
+    }
+  })
+
   test('a blank line is skipped', () => expect(['', ' \t\r'].map(read)).toEqual([null, null]))
 
   test.each([
@@ -87,8 +109,7 @@ describe('JSON', () => {
     ['[{"value":"a"}]', 'it is not a JSON object'],
   ])('%s is rejected', (line, message) => expect(() => read(line)).toThrow(message))
 
-  test('other encodings and deep nesting are rejected', () => {
-    expect(() => recordFromJson(Buffer.from('{"value":"caf\xe9"}', 'latin1'))).toThrow('it is not UTF-8')
+  test('deep nesting is rejected', () => {
     expect(read(`{"value":${'['.repeat(999)}${']'.repeat(999)}}`)!.value).toHaveLength(1998)
     expect(() => read(`{"value":${'['.repeat(1e6)}`)).toThrow('nested more than 1000 levels deep')
   })
@@ -110,7 +131,7 @@ describe('JSON', () => {
     for (let i = 0; i < 3000; i++) {
       const at = below(sample.length)
       const text = sample.slice(0, at) + characters.charAt(below(characters.length + 2)) + sample.slice(at + below(3))
-      const reader = new JsonReader(Buffer.from(text))
+      const reader = new JsonReader(ByteSource.ofText(text))
       expect(
         succeeds(() => reader.raw() && reader.end()),
         `${text} (seed ${seed})`,
@@ -120,11 +141,11 @@ describe('JSON', () => {
 })
 
 test('a line of JSON that is not UTF-8 is advised base64, since --raw would not help', () => {
-  expect(() => [...new Lines(false, true).take(Buffer.from('"caf\xe9"\n', 'latin1'))]).toThrow(/or give bytes as/)
+  expect(() => linesIn(new Lines(false, true), [Buffer.from('"caf\xe9"\n', 'latin1')])).toThrow(/or give bytes as/)
 })
 
 test('base64 in JSON has right padding or none', () => {
-  const read = (base64: string) => recordFromJson(Buffer.from(JSON.stringify({ value: { base64 } })))
-  expect([`${read('YQ')!.value}`, `${read('YQ==')!.value}`]).toEqual(['a', 'a'])
-  expect(() => read('YQ=')).toThrow(/base64/)
+  const readBase64 = (base64: string) => read(JSON.stringify({ value: { base64 } }))
+  expect([`${readBase64('YQ')!.value}`, `${readBase64('YQ==')!.value}`]).toEqual(['a', 'a'])
+  expect(() => readBase64('YQ=')).toThrow(/base64/)
 })

@@ -45,6 +45,8 @@ test('a byte order mark and CRLF are stripped, and what is not UTF-8 needs --raw
   expect(await millrace('produce saved', { input })).toEqual([
     ...['exit 1', isNew('saved'), 'saved: 2 records written', `! millrace: line 3 is not UTF-8: ${remedy}`],
   ])
+  const json = await millrace('produce saved --raw --json', { input: [Buffer.from('{"value":"caf\xe9"}', 'latin1')] })
+  expect(json.at(-1)).toMatch(/^! millrace: line 1: it is not UTF-8/)
   await millrace('produce saved --raw', { input: [Buffer.from([0xe9, 0x0a])] })
   expect(await millrace('consume saved --until-end')).toEqual(['exit 0', 'a', 'b', '\xe9'])
   expect(await millrace('consume saved --until-end', { isShown: true })).toEqual(['exit 0', 'a', 'b', '\\xe9'])
