@@ -10,12 +10,13 @@ interface KnownName {
 }
 
 export class KnownNames {
-  readonly #names: readonly KnownName[]
-  readonly #byPlainName: ReadonlyMap<string, string>
+  readonly #given: readonly string[]
+  /** These are made at the first typo, since every start builds the list of all settings. */
+  #names: readonly KnownName[] | undefined
+  #byPlainName: ReadonlyMap<string, string> | undefined
 
   constructor(names: Iterable<string>) {
-    this.#names = Array.from(names, (name) => ({ name, plain: plain(name), letters: lettersOf(plain(name)) }))
-    this.#byPlainName = new Map(this.#names.map((known) => [known.plain, known.name]))
+    this.#given = [...names]
   }
 
   /**
@@ -24,6 +25,8 @@ export class KnownNames {
    * if a few edits lead to it.
    */
   likelyMeant(key: string): string | undefined {
+    this.#names ??= this.#given.map((name) => ({ name, plain: plain(name), letters: lettersOf(plain(name)) }))
+    this.#byPlainName ??= new Map(this.#names.map((known) => [known.plain, known.name]))
     const written = plain(key)
     const same = this.#byPlainName.get(written) ?? this.#byPlainName.get(`log.${written}`)
     if (same !== undefined) return same
