@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { millraceCommand } from '../../test/kit/broker-process.ts'
 import { seededIntegers } from '../../test/kit/random.ts'
-import { cpuSecondsOf } from '../compare/command-cpu.ts'
+import { timesOf } from '../lib/cpu-times.ts'
 import { say, tableHead, tableRow } from '../compare/page.ts'
 import { Build, PARTITIONS } from '../schemas/build.ts'
 import { cellsOf } from '../schemas/turns.ts'
@@ -62,7 +62,7 @@ export async function compareLines({ seed, samples, rows, before, directory, isS
   }
   const intoNewTopic = async (commandFor: (topic: string) => string[], path: string) => {
     const topic = await build.newTopic(null)
-    return cpuSecondsOf(commandFor(topic), path).finally(() => build.deleteTopics([topic]))
+    return timesOf(commandFor(topic), { inputPath: path }).finally(() => build.deleteTopics([topic]))
   }
 
   say(

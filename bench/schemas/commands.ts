@@ -1,6 +1,6 @@
 // Contenders that run `millrace produce` and `millrace consume`, and count the CPU of the command.
 import { appendFileSync, writeFileSync } from 'node:fs'
-import { cpuSecondsOf } from '../compare/command-cpu.ts'
+import { timesOf } from '../lib/cpu-times.ts'
 import type { Build, Case } from './build.ts'
 import type { Contender, Run } from './turns.ts'
 
@@ -61,5 +61,5 @@ function withoutStart(run: (count: number) => Promise<Usage>): Contender {
 }
 
 async function timed(command: string[], records: number, inputPath: string): Promise<Usage> {
-  return { records, cpuSeconds: await cpuSecondsOf(command, inputPath) }
+  return { records, cpuSeconds: await timesOf(command, { inputPath }) }
 }
