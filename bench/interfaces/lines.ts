@@ -96,12 +96,12 @@ export async function compareLines({ seed, samples, rows, before, directory, isS
       const consuming = chosen('consume', CONSUMING)
       if (consuming.length === 0) continue
       const topic = await build.newTopic(null)
-      await cpuSecondsOf(kcat(topic, '-P', '-K', '\t'), fileOf('keyed'))
+      await timesOf(kcat(topic, '-P', '-K', '\t'), { inputPath: fileOf('keyed') })
       for (const { name, ours, kcat: flags } of consuming) {
         await row(
           name,
-          (release) => cpuSecondsOf(millrace(release, 'consume', topic, '--until-end', ...ours)),
-          () => cpuSecondsOf(kcat(topic, '-C', '-e', ...flags)),
+          (release) => timesOf(millrace(release, 'consume', topic, '--until-end', ...ours), {}),
+          () => timesOf(kcat(topic, '-C', '-e', ...flags), {}),
         )
       }
       await build.deleteTopics()

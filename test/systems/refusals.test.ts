@@ -20,8 +20,11 @@ test('the oldest Node is that of the manifest, and Bun and Deno pass whatever th
 test.each(['index', 'client', 'pino'])(
   'the entry %s refuses an old Node before it runs anything else',
   async (name) => {
-    for (const path of [`./dist/esm/${name}.js`, `./dist/cjs/${name}.cjs`]) {
-      expect(/(?:^import|require\().*/m.exec(readFileSync(`${cwd}${path}`, 'utf8'))![0]).toContain('./require-node.')
+    const paths = [`./dist/esm/${name}.js`, `./dist/cjs/${name}.cjs`]
+    const [imported, required] = paths.map((path) => readFileSync(`${cwd}${path}`, 'utf8'))
+    expect(imported!.match(/'.*'/g)).toEqual([`'../cjs/${name}.cjs'`])
+    expect(/(?:require|getBuiltinModule)\(.*/.exec(required!)![0]).toContain('./require-node.')
+    for (const path of paths) {
       const program = `import('${path}').catch((error) => console.log(error.message))`
       expect((await run([process.execPath, ...AS_OLD, '-e', program], { cwd })).stdout).toBe(`${LINE}\n`)
     }

@@ -52,7 +52,7 @@ await verify('clone', { cores: { type: 'string' } }, async ({ small, cores }, { 
 
   const [start, test] = readme.lines('millrace')
   await type(clone, [start!])
-  const builtMs = () => statSync(join(clone.directory, 'dist/cli/broker.js')).mtimeMs
+  const builtMs = () => statSync(join(clone.directory, 'dist/cli/broker.cjs')).mtimeMs
   const firstBuiltMs = builtMs()
   await type(clone, ['npx millrace status'])
   await takeFirstSteps(clone)

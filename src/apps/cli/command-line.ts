@@ -1,10 +1,10 @@
 // Parses the command line, and runs the command with the streams and signals of this process.
 import { fstatSync } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { fileURLToPath } from 'node:url'
 import { setFlagsFromString } from 'node:v8'
 import { Command, Option } from 'commander'
-import { installedPackage, threadProgram } from '../../base/lib/package-folder.ts'
+import { keepCompiledCode } from '../../base/lib/code-cache.ts'
+import { commandScript, installedPackage } from '../../base/lib/package-folder.ts'
 import { hasAddon } from '../../base/lib/platform.ts'
 import { collect, withoutTypedSecrets } from './arguments.ts'
 import { addCommands } from './commands.ts'
@@ -76,13 +76,21 @@ const terminal: Terminal = {
     },
   },
 }
-addCommands(command, terminal, fileURLToPath(threadProgram('apps/cli/millrace')))
+addCommands(command, terminal, commandScript(), process.argv[2])
+
+let use = 'help'
+command.hook('preAction', (_, action) => {
+  use = `${action.parent!.name()} ${action.name()}`
+})
+// A command that has failed has run other functions.
+process.on('exit', (code) => keepCompiledCode(`${use} ${code}`))
 
 process.stdout.on('error', onOutputError)
 
-await command.parseAsync()
-// An interrupted command does not wait for a reader that has stopped reading.
-if (isInterrupted && process.stdout.writableLength > 0) process.exit()
+void command.parseAsync().then(() => {
+  // An interrupted command does not wait for a reader that has stopped reading.
+  if (isInterrupted && process.stdout.writableLength > 0) process.exit()
+})
 
 function onOutputError(error: NodeJS.ErrnoException): void {
   progress?.clear()
@@ -131,7 +139,9 @@ async function runStart(file: string | undefined, { override = [], untilStdinEnd
         if (!hasAddon) (await import('../../base/native/load.ts')).notePlatform()
         // The workers load their program while this thread loads the broker.
         const workers = startWorkers(settings)
-        return (await import('./broker.ts')).startBroker(settings, log, workers)
+        const broker = await (await import('./broker.ts')).startBroker(settings, log, workers)
+        keepCompiledCode('start')
+        return broker
       },
       nowMs: () => performance.now(),
       onSignal: (listener) => {

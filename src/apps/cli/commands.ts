@@ -29,32 +29,50 @@ import type { Terminal } from './terminal.ts'
 import { addTopicCommands } from './topic/commands.ts'
 import { addTransactionCommands } from './transactions/commands.ts'
 
-/** `program` is the path of the command's script, which `cluster try` runs for each node. */
-export function addCommands(command: Command, terminal: Terminal, program: string): void {
-  addProduceCommand(command, terminal)
-  addConsumeCommand(command, terminal)
-  addPerfCommands(command, terminal)
-  addStatusCommand(command, terminal)
-  addTopicCommands(command, terminal)
-  addConfigCommands(command, terminal)
-  addApplyCommand(command, terminal)
-  addGroupCommands(command, terminal)
-  addTransactionCommands(command, terminal)
-  addSchemaCommands(command, terminal)
-  for (const feature of COMMAND_FEATURES) feature.addCommands?.(command, terminal)
-  addAclCommands(command, terminal)
-  addUserCommands(command, terminal)
-  addQuotaCommands(command, terminal)
-  addTlsCommands(command, terminal)
-  addLogCommands(command, terminal)
-  addFormatCommand(command, terminal)
-  addClusterCommands(command, terminal, program)
-  addDiskCommands(command, terminal)
-  addFeatureCommands(command, terminal)
-  addDoctorCommand(command, terminal)
-  addBundleCommand(command, terminal)
-  addBuildAddonCommand(command, terminal)
-  addProfileCommands(command, terminal)
-  addCompletionCommand(command, terminal)
+type AddCommands = (command: Command, terminal: Terminal, program: string) => void
+
+/** The order is that of the help. An entry without a name is added only together with all others. */
+const COMMANDS: readonly (readonly [name: string | null, add: AddCommands])[] = [
+  // The caller has added this one.
+  ['start', () => undefined],
+  ['produce', addProduceCommand],
+  ['consume', addConsumeCommand],
+  ['perf', addPerfCommands],
+  ['status', addStatusCommand],
+  ['topic', addTopicCommands],
+  ['config', addConfigCommands],
+  ['apply', addApplyCommand],
+  ['group', addGroupCommands],
+  ['transaction', addTransactionCommands],
+  ['schema', addSchemaCommands],
+  [null, addCommandsOfFeatures],
+  ['acl', addAclCommands],
+  ['user', addUserCommands],
+  ['quota', addQuotaCommands],
+  ['tls', addTlsCommands],
+  ['log', addLogCommands],
+  ['format', addFormatCommand],
+  ['cluster', addClusterCommands],
+  ['disk', addDiskCommands],
+  ['feature', addFeatureCommands],
+  ['doctor', addDoctorCommand],
+  ['bundle', addBundleCommand],
+  ['build-addon', addBuildAddonCommand],
+  ['profile', addProfileCommands],
+  // It offers all commands.
+  [null, addCompletionCommand],
+]
+
+/**
+ * `program` is the path of the command's script, which `cluster try` runs for each node. If `firstWord` names a
+ * command, the others are left out, which saves the time to build them.
+ */
+export function addCommands(command: Command, terminal: Terminal, program: string, firstWord?: string): void {
+  const named = COMMANDS.filter(([name]) => name === firstWord)
+  for (const [, add] of named.length > 0 ? named : COMMANDS) add(command, terminal, program)
   addExamples(command, Object.assign({}, EXAMPLES, ...COMMAND_FEATURES.map(({ examples }) => examples)))
+}
+
+function addCommandsOfFeatures(command: Command, terminal: Terminal): void {
+  for (const feature of COMMAND_FEATURES) feature.addCommands?.(command, terminal)
 }

@@ -15,5 +15,5 @@ if (refusal !== null) {
   process.stdout.on('error', reportOutputError)
   process.stdout.write(`${installedPackage().version}\n`)
 } else {
-  await import('./command-line.ts')
+  void import('./command-line.ts')
 }

@@ -1,6 +1,8 @@
 // The entry file of a node's thread in a `Cluster`.
+
 import { parentPort } from 'node:worker_threads'
 import { loadSettings } from '../../base/config/settings.ts'
+import { keepCompiledCode } from '../../base/lib/code-cache.ts'
 import { ThreadCalls } from '../../base/lib/thread-calls.ts'
 import { nextTurn } from '../../base/lib/timers.ts'
 import { createLog } from '../../base/observe/log.ts'
@@ -25,6 +27,8 @@ const node: NodeApi = {
   addFault: (order) => faults.add(order),
   async pause(gate) {
     while (running?.isHandingOver) await nextTurn()
+    // Every kill begins with a pause, and here the time for saving delays no election.
+    keepCompiledCode('pause')
     test.notify.onPaused()
     Atomics.wait(gate, 0, 0)
   },

@@ -47,11 +47,12 @@ export const nodeFiles: FileCalls = {
   fdatasync: promisify(fs.fdatasync),
   ftruncate: promisify(fs.ftruncate),
   fstat: promisify(fs.fstat),
-  stat,
-  lstat,
-  statfs,
-  readdir,
+  // In a bundle `node:fs/promises` is loaded at its first mention, and most commands need no file.
+  stat: (path) => stat(path),
+  lstat: (path) => lstat(path),
+  statfs: (path) => statfs(path),
+  readdir: (path) => readdir(path),
   mkdir: (path) => mkdir(path, PRIVATE_DIRECTORY),
-  rename,
+  rename: (from, to) => rename(from, to),
   remove: (path) => rm(path, { recursive: true, force: true }),
 }

@@ -8,7 +8,7 @@ export function requireFrom(place: string): NodeJS.Require {
   return process.getBuiltinModule('node:module').createRequire(place)
 }
 
-/** In a bundle in the CommonJS format, a module has no URL. */
+/** In a program's bundle in the ESM format, a module has no URL. */
 export function ownRequire(): NodeJS.Require {
   return requireFrom(import.meta.url ?? process.argv[1] ?? process.execPath)
 }

@@ -12,7 +12,7 @@ const BUNDLED =
   "millrace's engine and brokers cannot run from a bundle, because their threads and their add-on are files of the package. " +
   "Mark 'millrace' as external, and deploy it in node_modules. 'millrace/client' can be bundled"
 
-/** It is empty in a program's bundle in the CommonJS format. */
+/** It is empty in a program's bundle in the ESM format. */
 export const ownUrl: string = import.meta.url ?? ''
 const isRunFromSource = ownUrl.endsWith('.ts')
 
@@ -29,8 +29,13 @@ export function installedPackage(): Installed {
 
 /** `name` is the program's path below `src`, without its extension. */
 export function threadProgram(name: string): URL {
-  const path = isRunFromSource ? `src/${name}.ts` : `dist/${builtNameOf(name)}.js`
+  const path = isRunFromSource ? `src/${name}.ts` : `dist/${builtNameOf(name)}.cjs`
   return pathToFileURL(join(installedPackage().folder, path))
+}
+
+/** Returns the path of the millrace command. */
+export function commandScript(): string {
+  return join(installedPackage().folder, isRunFromSource ? 'src/apps/cli/millrace.ts' : 'dist/cli/millrace.js')
 }
 
 /** A program's bundle lies in the folder below its group: `apps/cli/millrace` becomes `cli/millrace`. */

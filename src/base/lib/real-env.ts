@@ -44,6 +44,11 @@ export const realClock: Clock = {
   sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms).unref()),
 }
 
+/** This number may be guessed. In return it spares a short command the loading of `node:crypto`. */
+export function casualUint32(): number {
+  return (Math.random() * 2 ** 32) >>> 0
+}
+
 /** Numbers are drawn in bulk, since one call costs as much for one as for all of these. */
 const drawn = new Uint32Array(1024)
 let drawnLeft = 0

@@ -10,7 +10,7 @@ const RESOLVER = /\.pnp\.c?js/
 /**
  * The preloads of the millrace command are meant for the broker. Those of another program are meant for that program.
  */
-const isGuest = isMainThread && /\/dist\/(esm|cjs)\/[^/]+$/.test(ownUrl)
+const isGuest = isMainThread && /\/dist\/cjs\/[^/]+$/.test(ownUrl)
 
 /** This is spread into a worker's options. */
 export function threadFlags(): { readonly execArgv?: string[]; readonly env?: Record<string, string> } {

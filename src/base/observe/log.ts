@@ -28,7 +28,7 @@ export interface LogOptions {
   readonly stream?: DestinationStream
 }
 
-/** An import of pino would crash a bundle in the ESM format before it could say that the engine must not be bundled. */
+/** The build turns this into a `require` of the pino in the bundle. */
 const loadPino = () => requireLibrary<typeof Pino>('pino')
 
 export function createLog({ level, thread, stream }: LogOptions): Log {

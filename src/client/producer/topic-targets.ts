@@ -1,5 +1,5 @@
 // The partitions of one topic that a producer appends to, and the choice among them.
-import { realRandom } from '../../base/lib/real-env.ts'
+import { casualUint32 } from '../../base/lib/real-env.ts'
 import { type KeyHash, UNPLACED } from '../../base/model/key-hashes.ts'
 import { type EngineError, TopicNotFoundError } from '../log/errors.ts'
 import type { RecordInput } from '../log/records.ts'
@@ -30,7 +30,7 @@ export class TopicTargets implements AppendLog {
   #flushing: Promise<unknown> = Promise.resolve()
   #sticky: AppendTarget | null = null
   /** The first turn is random, so that many short runs spread their records too. */
-  #turn = realRandom.uint32()
+  #turn = casualUint32()
 
   constructor(accumulator: Accumulator, sinks: TopicSinks) {
     this.accumulator = accumulator

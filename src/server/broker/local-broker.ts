@@ -93,6 +93,7 @@ export class LocalBroker implements EngineBroker {
   readonly #connector: NodeConnector
   readonly #membership: Membership
   readonly #snapshots: SnapshotThread
+  readonly #where: ShardsPlace
   readonly #services: Services
   #directories: DataDirectories | null = null
   #timeKeeper: TimeKeeper | null = null
@@ -186,6 +187,7 @@ export class LocalBroker implements EngineBroker {
       log,
     })
     this.#snapshots = new SnapshotThread(log)
+    this.#where = where
     this.#services = new Services(this.#security, {
       time: this.#time,
       descriptorHolds: this.shared.descriptorHolds,
@@ -471,7 +473,8 @@ export class LocalBroker implements EngineBroker {
       }
       this.#controllers = await ControllerListeners.open({ ...options, onProblem, onFatal: this.#fail })
     }
-    if (settings.cluster !== null) await this.#snapshots.load()
+    // A test's node seldom lives until its first snapshot.
+    if (settings.cluster !== null && this.#where !== 'here') await this.#snapshots.load()
     const plane = await ControlPlane.start({
       ...planeOptions(settings, directories, this.#controllers?.bound ?? [], this.#run!.incarnationId),
       env: this.#env,

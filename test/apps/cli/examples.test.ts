@@ -35,3 +35,23 @@ test('the examples in the help of every command parse', async () => {
   }
   expect(taken.length).toBeGreaterThan(helps.length)
 })
+
+test('a command that is added alone is the same as among all', () => {
+  const terminal = { writeOut: () => undefined, writeError: () => undefined, setExitCode: () => undefined }
+  const commandsFor = (firstWord?: string) => {
+    const root = new Command('millrace')
+    addCommands(root, terminal, 'no program', firstWord)
+    return root.commands
+  }
+  const helpsOf = (command: Command): string[] => [command.helpInformation(), ...command.commands.flatMap(helpsOf)]
+  const all = commandsFor()
+  for (const command of all) {
+    const alone = commandsFor(command.name()).find((each) => each.name() === command.name())
+    expect(helpsOf(alone!)).toEqual(helpsOf(command))
+  }
+  expect(['topic', 'start', 'completion', 'help', 'topik'].map((word) => commandsFor(word).length)).toEqual([
+    1,
+    0,
+    ...Array(3).fill(all.length),
+  ])
+})

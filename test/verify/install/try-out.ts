@@ -27,7 +27,7 @@ const CHECKSUMS = `
 export async function tryOut(name: string, node: string[], project: string, { check }: Report): Promise<void> {
   const manifest = await runToEnd([...node, '-p', "require.resolve('millrace/package.json')"], { cwd: project })
   const dist = join(manifest.trim(), '../dist')
-  const checksums = [...node, '--input-type=module', '-e', CHECKSUMS, join(dist, 'esm/load.js')]
+  const checksums = [...node, '--input-type=module', '-e', CHECKSUMS, join(dist, 'apart/load.cjs')]
   const [isRight, speedup]: [boolean, number] = JSON.parse(await runToEnd(checksums, { timeoutSeconds }))
   // The add-on falls back to tables silently. Emulated CRC instructions are slower than tables, which also shows that
   // they are used.

@@ -5,6 +5,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import { LIMITS, replicationBytes } from '../../../base/config/limits.ts'
 import { cpuOf } from '../../../base/lib/allowed-cpus.ts'
+import { keepCompiledCode } from '../../../base/lib/code-cache.ts'
 import { DirectoryTurns } from '../../../base/lib/directory-turns.ts'
 import type { Env } from '../../../base/lib/env.ts'
 import { DiskError } from '../../../base/lib/env.ts'
@@ -236,7 +237,11 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       recover: (survey) => shard.recover(survey),
       recoverStrays: (partitions) => shard.recoverStrays(partitions),
       checkpoint: () => shard.checkpoint(),
-      open: () => shard.open().then(kernelThreadId),
+      async open() {
+        await shard.open()
+        if (ownsThread) keepCompiledCode('open')
+        return kernelThreadId()
+      },
       openEmpty: () => shard.logs.storage.openEmpty(),
       listen: async (...where) => acceptor.listen(...where),
       accept: (...socket) => loop.connections.accept(...socket),

@@ -33,14 +33,14 @@ export interface Canary extends Edit {
 }
 
 /** A node runs a shard from one of these, on a worker or on its main thread. */
-const SHARD_BUNDLES = ['dist/broker/shard-worker.js', 'dist/esm/shard-thread.js']
+const SHARD_BUNDLES = ['dist/broker/shard-worker.bundle.cjs', 'dist/apart/shard-thread.cjs']
 const CHOICE_OF_HASH = 'hasBit(checkedKeys, index) ? hashes.keyHash : hashes.idHash'
 const LOOK_UP = 'this.#writes.mayBeWritten(hash, fromOffset)'
 const CONTINUITY = 'offset === this.#endOffset && partition.leaderEpoch === this.#leaderEpoch'
 const OWN_CLOCK: Edit = {
   text: 'leaderMs ?? realClock.wallMs()',
   bug: 'realClock.wallMs()',
-  bundles: ['dist/esm/connect.js'],
+  bundles: ['dist/cjs/connect.cjs'],
 }
 
 export const CANARIES: Readonly<Record<string, Canary>> = {
