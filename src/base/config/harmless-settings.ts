@@ -179,8 +179,10 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
   },
 ]
 
+const PATTERNS = HARMLESS_SETTINGS.flatMap(({ names }) => names)
+const NAMES = new Set(PATTERNS)
+const PREFIXES = PATTERNS.filter((pattern) => pattern.endsWith('*')).map((pattern) => pattern.slice(0, -1))
+
 export function isHarmlessSetting(name: string): boolean {
-  const matches = (pattern: string) =>
-    pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name
-  return HARMLESS_SETTINGS.some(({ names }) => names.some(matches))
+  return NAMES.has(name) || PREFIXES.some((prefix) => name.startsWith(prefix))
 }
