@@ -29,7 +29,7 @@ interface Pooled {
   readonly client: Promise<Client>
   readonly ending: AbortController
   /** It is null until the connection is open. */
-  throttle: Throttle | null
+  open: Client | null
 }
 
 export class Connections {
@@ -63,13 +63,13 @@ export class Connections {
 
   isOpen(address: Address, lane: string): boolean {
     const known = this.#pooled.get(keyOf(address, lane))
-    return known !== undefined && known.throttle !== null && !known.ending.signal.aborted
+    return known !== undefined && known.open !== null && !known.ending.signal.aborted
   }
 
   /** A quota pauses one of the connections. */
   get isPaused(): boolean {
     const nowMs = realClock.nowMs()
-    return [...this.#pooled.values()].some(({ throttle }) => throttle !== null && nowMs < throttle.untilMs)
+    return [...this.#pooled.values()].some(({ open }) => open !== null && nowMs < open.throttle.untilMs)
   }
 
   /** Closes the lane's connections. Their requests reject with `reason`. */
@@ -78,7 +78,11 @@ export class Connections {
   }
 
   close(): void {
-    for (const { ending } of this.#pooled.values()) ending.abort(new ConnectionError('the connection was closed'))
+    for (const { open, ending } of this.#pooled.values()) {
+      // If the signal ended the socket, Node would format an error's stack, for which V8 scans the whole bundle.
+      open?.close()
+      ending.abort(new ConnectionError('the connection was closed'))
+    }
   }
 
   #take(address: Address, lane: string): Pooled {
@@ -89,13 +93,13 @@ export class Connections {
     const pooled: Pooled = {
       lane,
       ending,
-      throttle: null,
+      open: null,
       client: this.#dial(address, { ...this.#options, signal: ending.signal }),
     }
     const forget = () => this.#pooled.get(key) === pooled && this.#pooled.delete(key)
-    pooled.client.then(({ ended, throttle }) => {
-      pooled.throttle = throttle
-      return ended.then(forget)
+    pooled.client.then((client) => {
+      pooled.open = client
+      return client.ended.then(forget)
     }, forget)
     this.#pooled.set(key, pooled)
     return pooled
