@@ -68,9 +68,9 @@ export class CleanerPool {
       rate: this.#rate,
       ownsThread: threads !== null,
     })
-    if (threads === null) return (await import('./cleaner-thread.ts')).default(task())
+    if (threads === null) return (await import('./cleaner-thread.ts')).runCleaning(task())
     // piscina derives this option's type from the wrong overload of `postMessage`.
-    return this.#turns(() => threads.run(task(), { transferList: [port] as never }))
+    return this.#turns(() => threads.run(task(), { name: 'runCleaning', transferList: [port] as never }))
   }
 
   async close(): Promise<void> {

@@ -33,7 +33,7 @@ const disk = new PatientDisk(env)
 let hash: KeyHash | null = null
 let sieve: RecordSieve | null = null
 
-export default async function runCleaning(task: CleaningTask): Promise<CleaningReport | null> {
+export async function runCleaning(task: CleaningTask): Promise<CleaningReport | null> {
   const { job, port, memory, rate, ownsThread } = task
   const native = loadNative()
   hash ??= new KeyHash(env.random)
