@@ -87,7 +87,15 @@ process.on('exit', (code) => keepCompiledCode(`${use} ${code}`))
 
 process.stdout.on('error', onOutputError)
 
+// A stranded command must not pass for a success. Node has this code for an `await` that never settles.
+const onStranded = () => {
+  terminal.writeError('millrace: the command has ended before its work')
+  process.exitCode ??= 13
+}
+process.once('beforeExit', onStranded)
+
 void command.parseAsync().then(() => {
+  process.off('beforeExit', onStranded)
   // An interrupted command does not wait for a reader that has stopped reading.
   if (isInterrupted && process.stdout.writableLength > 0) process.exit()
 })
