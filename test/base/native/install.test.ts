@@ -90,7 +90,7 @@ describe('a package without a usable add-on', () => {
     Buffer.from(readFileSync(builtPath(), 'latin1').replaceAll('GLIBC_2.17\0', 'GLIBC_2.99\0'), 'latin1')
 
   beforeEach(() => {
-    for (const path of ['package.json', 'dist/cli', 'dist/cjs', 'dist/apart', 'dist/broker', 'native'])
+    for (const path of ['package.json', 'dist/cli', 'dist/esm', 'dist/cjs', 'dist/apart', 'dist/broker', 'native'])
       cpSync(join(repository, path), join(folder, path), { recursive: true })
     mkdirSync(join(folder, 'node_modules'))
     for (const name of new Set(Object.keys(manifest.dependencies).map((each) => each.split('/')[0]!)))
