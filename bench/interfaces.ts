@@ -1,8 +1,10 @@
 // This benchmark measures what millrace's interfaces cost, beside the tools that people would use in their place.
 //
-//   node bench/interfaces.ts [--only lines] [--seed 1] [--samples 5] [--rows PATTERN] [--before DIR] [--small] [--keep]
+//   node bench/interfaces.ts [--only starts,lines,sends] [--seed 1] [--samples 5] [--rows PATTERN]
+//     [--before DIR] [--small] [--keep]
 //
-// The part `lines` compares `millrace produce` and `millrace consume` with kcat.
+// The part `starts` compares starts with a bare Node and with release 0.6.0, `lines` compares `millrace produce` and
+// `millrace consume` with kcat, and `sends` the Node client with @platformatic/kafka.
 // The seed chooses the inputs. --rows keeps the rows whose names match, such as 'consume small'.
 // With --before, another built checkout takes its turns too. The broker's directory is in memory, and needs 1 GB.
 import { basename, resolve } from 'node:path'
@@ -11,8 +13,10 @@ import { removeDirectory, temporaryDirectory } from '../test/kit/directories.ts'
 import { describeMachine } from './compare/machine.ts'
 import { keepPage, machineLines, say } from './compare/page.ts'
 import { compareLines } from './interfaces/lines.ts'
+import { compareSends } from './interfaces/sends.ts'
+import { compareStarts } from './interfaces/starts.ts'
 
-const PARTS = { lines: compareLines }
+const PARTS = { starts: compareStarts, lines: compareLines, sends: compareSends }
 
 const { values: given } = parseArgs({
   options: {

@@ -3,21 +3,11 @@ import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { millraceCommand } from '../../test/kit/broker-process.ts'
 import { seededIntegers } from '../../test/kit/random.ts'
-import { timesOf } from '../lib/cpu-times.ts'
 import { say, tableHead, tableRow } from '../compare/page.ts'
+import { timesOf } from '../lib/cpu-times.ts'
 import { Build, PARTITIONS } from '../schemas/build.ts'
 import { cellsOf } from '../schemas/turns.ts'
-
-export interface LinesOptions {
-  readonly seed: number
-  readonly samples: number
-  /** Only the rows whose names match are measured. */
-  readonly rows: RegExp
-  /** This is another built checkout. */
-  readonly before: string | null
-  readonly directory: string
-  readonly isSmall: boolean
-}
+import type { PartOptions } from './options.ts'
 
 const INPUTS = {
   small: { count: 1_000_000, wordCount: 8 },
@@ -51,7 +41,7 @@ const CONSUMING = {
   format: { ours: ['-F', FORMAT], kcat: ['-f', FORMAT] },
 }
 
-export async function compareLines({ seed, samples, rows, before, directory, isSmall }: LinesOptions): Promise<void> {
+export async function compareLines({ seed, samples, rows, before, directory, isSmall }: PartOptions): Promise<void> {
   const build = await Build.start(resolve(import.meta.dirname, '../..'), join(directory, 'broker'))
   const millrace = (release: string, ...words: string[]) =>
     millraceCommand([...words, '-b', build.bootstrap], {}, { release })

@@ -1,17 +1,15 @@
-// What does a start cost? The CPU time of short commands beside a bare Node, and that of brokers, engines and clusters
-// beside an earlier build. Each side starts twice before it is measured, which fills its cache of compiled code.
-//
-//   node bench/interfaces/starts.ts [--before COMMIT|FOLDER] [--pairs 5] [--only topic] [--small]
-import { join } from 'node:path'
+// The part `starts`: the CPU of short commands beside a bare Node, and that of brokers, engines and clusters beside an
+// earlier build. Each side starts twice before it is measured, which fills its cache of compiled code.
+import { basename, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { parseArgs } from 'node:util'
 import { millraceCommand, startBroker } from '../../test/kit/broker-process.ts'
-import { removeDirectory, temporaryDirectory } from '../../test/kit/directories.ts'
 import { runToEnd } from '../../test/kit/run.ts'
 import { builtFolder } from '../before/builds.ts'
+import { say, tableHead, tableRow } from '../compare/page.ts'
 import { takePairs } from '../compare/pairs.ts'
 import { spreadOf, spreadText } from '../compare/statistics.ts'
 import { timesOf } from '../lib/cpu-times.ts'
+import type { PartOptions } from './options.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 /** It is the last build without a cache of compiled code. */
@@ -33,33 +31,14 @@ const SECOND_CLUSTER = `
   const { user, system } = process.cpuUsage(before)
   console.log((user + system) / 1e6)`
 
-export interface StartsOptions {
-  /** A commit, or the folder of a build. */
-  readonly before?: string | undefined
-  readonly pairs?: number | undefined
-  /** Only the rows whose names have this text are measured. */
-  readonly only?: string | undefined
-}
-
-type Spread = ReturnType<typeof spreadOf>
-
-export interface StartRow {
-  readonly name: string
-  readonly peer: string
-  readonly oursMs: Spread
-  readonly theirsMs: Spread
-  /** Ours divided by theirs, pair by pair. */
-  readonly ratio: Spread
-}
-
 /** Starts once, and resolves to the CPU seconds. */
 type Start = () => Promise<number>
 
-export async function measureStarts({ before = BEFORE, pairs = 5, only = '' }: StartsOptions): Promise<StartRow[]> {
-  const earlier = builtFolder(before)
-  const directory = temporaryDirectory('starts')
+export async function compareStarts({ before: given, samples, rows, directory }: PartOptions): Promise<void> {
+  const before = given === null ? BEFORE : basename(given)
+  const earlier = given ?? builtFolder(BEFORE)
   let directories = 0
-  const newDirectory = () => join(directory, `${directories++}`)
+  const newDirectory = () => join(directory, `start-${directories++}`)
   const broker = await startBroker({ directory: newDirectory() })
   try {
     const command = (...words: string[]) => millraceCommand([...words, '--bootstrap', `127.0.0.1:${broker.port}`])
@@ -92,13 +71,13 @@ export async function measureStarts({ before = BEFORE, pairs = 5, only = '' }: S
         Number(await runToEnd(programOf(release, SECOND_CLUSTER), { env: ENVIRONMENT })),
       ),
     ]
-    const rows: StartRow[] = []
-    for (const { name, peer, ours, theirs } of contests.filter(({ name }) => name.includes(only)))
-      rows.push({ name, peer, ...(await compare(ours, theirs, pairs)) })
-    return rows
+    say('\n## Starts\n', 'CPU in ms.\n', tableHead('start', 'peer', 'millrace', 'the peer', 'millrace / peer'))
+    for (const { name, peer, ours, theirs } of contests.filter(({ name }) => rows.test(name))) {
+      const { oursMs, theirsMs, ratio } = await compare(ours, theirs, samples)
+      say(tableRow(name, peer, ...[oursMs, theirsMs, ratio].map(spreadText)))
+    }
   } finally {
     await broker.kill()
-    await removeDirectory(directory)
   }
 }
 
@@ -121,13 +100,4 @@ async function compare(ours: Start, theirs: Start, pairs: number) {
     theirsMs: spreadOf(times.map(({ theirs }) => theirs)),
     ratio: spreadOf(times.map(({ ours, theirs }) => ours / theirs)),
   }
-}
-
-if (import.meta.main) {
-  const text = { type: 'string' } as const
-  const { values } = parseArgs({ options: { before: text, pairs: text, only: text, small: { type: 'boolean' } } })
-  const rows = await measureStarts({ ...values, pairs: Number(values.pairs ?? (values.small ? 1 : 5)) })
-  console.log('| Start | Peer | Ours, CPU ms | Theirs, CPU ms | Ours ÷ theirs |\n|---|---|---|---|---|')
-  for (const { name, peer, oursMs, theirsMs, ratio } of rows)
-    console.log(`| ${[name, peer, ...[oursMs, theirsMs, ratio].map(spreadText)].join(' | ')} |`)
 }

@@ -1,7 +1,17 @@
+import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { runSmall } from './run-small.ts'
 
-test('bench/interfaces.ts', async () => {
-  const output = await runSmall('interfaces.ts', '--only', 'lines')
-  expect(output.match(/^\| (produce|consume) (small|large) \w+ \|( [\d.,]+ \|){3}$/gm)).toHaveLength(16)
-}, 300_000)
+const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+
+test.each([
+  ['starts', ['--before', ROOT], /^\|[^|]+\|[^|]+\|( [\d.,]+ \|){3}$/gm, 7],
+  ['lines', [], /^\| (produce|consume) (small|large) \w+ \|( [\d.,]+ \|){3}$/gm, 16],
+  ['sends', [], /^\| send (small|large) \w+ \|( [\d.,]+ \|){2}$/gm, 4],
+])(
+  'the part %s of bench/interfaces.ts',
+  async (part, flags, row, count) => {
+    expect((await runSmall('interfaces.ts', '--only', part, ...flags)).match(row)).toHaveLength(count)
+  },
+  300_000,
+)
