@@ -59,8 +59,7 @@ function moment(digits: number, hasZone: boolean): LogicalNumber {
     show(value) {
       const rest = typeof value === 'number' ? value % perSecond : Number(value % BigInt(perSecond))
       const seconds = typeof value === 'number' ? (value - rest) / perSecond : Number(value / BigInt(perSecond))
-      const text = rest < 0 ? timeText(seconds - 1, rest + perSecond, digits) : timeText(seconds, rest, digits)
-      return text === null ? null : text + zone
+      return rest < 0 ? timeText(seconds - 1, rest + perSecond, digits, zone) : timeText(seconds, rest, digits, zone)
     },
     read(json) {
       const time = typeof json === 'string' ? timeOf(json, hasZone) : null

@@ -26,6 +26,8 @@ export const CONTAINER_ROOM = 6
  */
 const WINDOW_BYTES = 1024
 const SHORT_TEXT_BYTES = 64
+/** V8 copies a cut that is so short. One cut that it has not copied makes all of `JSON.stringify` three times slower. */
+const COPIED_TEXT_BYTES = 12
 
 const scratch = new DataView(new ArrayBuffer(8))
 
@@ -43,6 +45,7 @@ export class Input {
   /** The number of Protobuf fields that the schema lacks. */
   skippedCount = 0
   depth = 0
+  readonly #cutBytesMax: number
   #room: number
   #window = ''
   #windowOf: Buffer | null = null
@@ -53,6 +56,7 @@ export class Input {
     this.bytes = bytes
     this.at = at
     this.end = length
+    this.#cutBytesMax = form === 'value' ? SHORT_TEXT_BYTES : COPIED_TEXT_BYTES
     this.#room =
       form === 'value'
         ? Math.min(WORDS_LEAST + roomPerByte * length, WORDS_MAX + ROOM_PER_BYTE * length)
@@ -140,7 +144,7 @@ export class Input {
   utf8(count: number, isStrict: boolean): string {
     const at = this.pass(count)
     const { bytes } = this
-    if (count > SHORT_TEXT_BYTES || !isAscii(bytes, at, at + count)) return textOf(bytes, at, at + count, isStrict)
+    if (count > this.#cutBytesMax || !isAscii(bytes, at, at + count)) return textOf(bytes, at, at + count, isStrict)
     if (bytes !== this.#windowOf || at < this.#windowAt || at + count > this.#windowAt + this.#window.length) {
       this.#window = (bytes as Buffer & Slices).latin1Slice(at, Math.min(bytes.length, at + WINDOW_BYTES))
       this.#windowOf = bytes

@@ -28,22 +28,22 @@ const dayOf = remembering((date: number) => {
   return instant === null ? null : instant.epochMilliseconds / 1000 / DAY_SECONDS
 })
 
-/** The text has no zone, and `digits` behind the point. Returns null as `dayText` does. */
-export function timeText(seconds: number, fraction: number, digits: number): string | null {
+/** The text has `digits` behind the point. Returns null as `dayText` does. */
+export function timeText(seconds: number, fraction: number, digits: number, zone: 'Z' | ''): string | null {
   const day = Math.floor(seconds / DAY_SECONDS)
   const date = dayText(day)
   if (date === null) return null
   const ofDay = seconds - day * DAY_SECONDS
   const clock = `${TWO_DIGITS[(ofDay / 3600) | 0]}:${TWO_DIGITS[((ofDay / 60) | 0) % 60]}:${TWO_DIGITS[ofDay % 60]}`
-  return digits === 0 ? `${date}T${clock}` : `${date}T${clock}.${`${fraction}`.padStart(digits, '0')}`
+  // `JSON.stringify` is three times slower for a value with a text that a template has made.
+  return [date, `T${clock}`, digits === 0 ? '' : `.${`${fraction}`.padStart(digits, '0')}`, zone].join('')
 }
 
 /** Works like `toJSON`. */
 export function dateText(date: Date): string | null {
   const ms = date.getTime()
   const seconds = Math.floor(ms / 1000)
-  const text = timeText(seconds, ms - seconds * 1000, 3)
-  return text === null ? date.toJSON() : `${text}Z`
+  return timeText(seconds, ms - seconds * 1000, 3, 'Z') ?? date.toJSON()
 }
 
 /** Returns null unless the text is a time that exists, with a zone or without one as `hasZone` says. */

@@ -34,7 +34,7 @@ const TIMESTAMP: JsonForm = {
     const nanos = Number(message.nanos)
     if (!(isTimestamp(seconds) && nanos >= 0 && nanos <= NANOS_MAX)) return message
     const digits = digitsFor(nanos)
-    return `${timeText(seconds, nanos / 10 ** (9 - digits), digits)}Z`
+    return timeText(seconds, nanos / 10 ** (9 - digits), digits, 'Z')
   },
   take(value) {
     if (isObject(value)) return value
