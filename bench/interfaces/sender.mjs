@@ -1,5 +1,5 @@
-// One client in a process of its own. Its argument is JSON. For each message of its parent it sends a number of records,
-// and answers with that number, the CPU seconds and the seconds.
+// One client in a process of its own. Its argument is JSON. For each message of its parent it sends a number of
+// records, and answers with that number, the CPU seconds and the seconds.
 import { createRequire } from 'node:module'
 import { clients } from '../node-clients/clients.mjs'
 import { callsOf, timedSends } from '../node-clients/timed-sends.mjs'

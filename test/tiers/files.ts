@@ -40,6 +40,7 @@ export const SLOW_FILES = [
   'apps/cli/cluster/try.test.ts',
   'apps/cli/completion.test.ts',
   'apps/cli/failover.test.ts',
+  'apps/cli/perf.test.ts',
   'apps/cli/queue-troubles.test.ts',
   'apps/cli/records/outages.test.ts',
   'apps/cli/secrets.test.ts',

@@ -26,7 +26,7 @@ export const CONTAINER_ROOM = 6
  */
 const WINDOW_BYTES = 1024
 const SHORT_TEXT_BYTES = 64
-/** V8 copies a cut that is so short. One cut that it has not copied makes all of `JSON.stringify` three times slower. */
+/** V8 copies a cut that is so short. A single longer one takes `JSON.stringify` off its fast path. */
 const COPIED_TEXT_BYTES = 12
 
 const scratch = new DataView(new ArrayBuffer(8))

@@ -35,7 +35,7 @@ export function timeText(seconds: number, fraction: number, digits: number, zone
   if (date === null) return null
   const ofDay = seconds - day * DAY_SECONDS
   const clock = `${TWO_DIGITS[(ofDay / 3600) | 0]}:${TWO_DIGITS[((ofDay / 60) | 0) % 60]}:${TWO_DIGITS[ofDay % 60]}`
-  // `JSON.stringify` is three times slower for a value with a text that a template has made.
+  // A text that a template has made would take `JSON.stringify` off its fast path.
   return [date, `T${clock}`, digits === 0 ? '' : `.${`${fraction}`.padStart(digits, '0')}`, zone].join('')
 }
 
