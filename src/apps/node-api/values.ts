@@ -1,5 +1,14 @@
 // Values as JSON, and the types that keep a program from claiming that bytes are anything else.
-import { isAnyArrayBuffer, isDate, isMap, isNativeError, isPromise, isRegExp, isSet } from 'node:util/types'
+import {
+  isAnyArrayBuffer,
+  isBoxedPrimitive,
+  isDate,
+  isMap,
+  isNativeError,
+  isPromise,
+  isRegExp,
+  isSet,
+} from 'node:util/types'
 import { parseExactly } from '../../base/lib/long-integers.ts'
 import { UndecodableError } from '../../client/log/errors.ts'
 import type { LogRecord } from '../../client/log/records.ts'
@@ -67,7 +76,7 @@ export function jsonDecoderOf({ json = false, schema }: Partial<JsonOptions> & {
 /** @internal With a function, the encoder also refuses a value that its consumers would. */
 export function jsonEncoderOf(json: JsonOptions['json']): (value: unknown) => string {
   return (value) => {
-    const text = isUsual(value, 0) ? JSON.stringify(value) : JSON.stringify(value, refuseLosses)
+    const text = printed(value)
     if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
     const checked = typeof json === 'function' ? json(parseExactly(text)) : null
     if (!isPromise(checked)) return text
@@ -76,22 +85,47 @@ export function jsonEncoderOf(json: JsonOptions['json']): (value: unknown) => st
   }
 }
 
-/** Returns true only for a value that `refuseLosses` leaves alone. A replacer makes `JSON.stringify` far slower. */
-function isUsual(value: unknown, depth: number): boolean {
-  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
-  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean' || value === undefined
-  if (value === null) return true
-  if (depth === USUAL_DEPTH_MAX) return false
-  const { toJSON } = value as { toJSON?: unknown }
-  if (toJSON !== undefined) return toJSON === Date.prototype.toJSON && isDate(value) && !Number.isNaN(value.getTime())
-  if (Array.isArray(value)) {
-    for (let i = 0; i < value.length; i++) if (!isUsual(value[i], depth + 1)) return false
-    return true
+/** A replacer makes `JSON.stringify` far slower, so it is used only for a value that needs it. */
+function printed(value: unknown): string | undefined {
+  const found = { isUnusual: false }
+  const copy = usualCopy(value, 0, found)
+  return found.isUnusual ? JSON.stringify(copy, refuseLosses) : JSON.stringify(copy)
+}
+
+/** Copies up to the first part that `refuseLosses` must see. So each getter is read once, here or by the printing. */
+function usualCopy(value: unknown, depth: number, found: { isUnusual: boolean }): unknown {
+  if (isUsualScalar(value)) return value
+  const toJson = typeof value === 'object' ? (value as { toJSON?: unknown }).toJSON : null
+  if (toJson === Date.prototype.toJSON && isDate(value) && !Number.isNaN(value.getTime())) return value
+  const isArray = Array.isArray(value)
+  // The first test is much quicker than the second.
+  const isContainer = isArray || value!.constructor === Object || isOrdinary(value)
+  found.isUnusual = toJson !== undefined || !isContainer || depth === USUAL_DEPTH_MAX
+  if (found.isUnusual) return value
+
+  if (isArray) {
+    const items = new Array<unknown>(value.length)
+    for (let i = 0; i < items.length; i++) items[i] = found.isUnusual ? value[i] : usualCopy(value[i], depth + 1, found)
+    return items
   }
-  // This is much quicker than asking for each class of `LOSING`.
-  if (value.constructor !== Object && Object.prototype.toString.call(value) !== '[object Object]') return false
-  for (const name in value) if (!isUsual((value as Record<string, unknown>)[name], depth + 1)) return false
-  return true
+  const members: Record<string, unknown> = { ...(value as object) }
+  for (const name in members) {
+    const member = members[name]
+    if (isUsualScalar(member) || !Object.hasOwn(members, name)) continue
+    members[name] = usualCopy(member, depth + 1, found)
+    if (found.isUnusual) break
+  }
+  return members
+}
+
+function isUsualScalar(value: unknown): boolean {
+  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
+  return typeof value === 'string' || typeof value === 'boolean' || value === undefined || value === null
+}
+
+/** It is false for raw JSON, and for the objects of built-in classes such as Map, Error and Headers. */
+function isOrdinary(value: unknown): boolean {
+  return Object.prototype.toString.call(value) === '[object Object]' && !JSON.isRawJSON(value)
 }
 
 /**
@@ -103,10 +137,15 @@ function refuseLosses(this: Record<string, unknown>, name: string, each: unknown
   if (Number.isInteger(each) && !Number.isSafeInteger(each)) return JSON.rawJSON((each as number).toExponential())
   const given = this[name]
   const isLost =
-    typeof given === 'object'
-      ? ArrayBuffer.isView(given) || (isDate(given) && each === null) || LOSING.some((isOfKind) => isOfKind(each))
-      : typeof given === 'number' && !Number.isFinite(given)
+    typeof each === 'number'
+      ? !Number.isFinite(each)
+      : ArrayBuffer.isView(given) || (isDate(given) && each === null) || hidesItsData(each)
   if (!isLost) return each
-  const what = typeof given === 'number' ? given : `of the class ${(given as object).constructor?.name}`
+  const what = typeof each === 'number' ? each : `of the class ${(given as object).constructor?.name}`
   throw new TypeError(`JSON cannot represent ${name || 'the value'}, which is ${what}`)
+}
+
+function hidesItsData(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || Array.isArray(value) || isBoxedPrimitive(value)) return false
+  return LOSING.some((isOfKind) => isOfKind(value)) || (!isOrdinary(value) && Object.keys(value).length === 0)
 }

@@ -403,6 +403,8 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
         await topic.send({ value })
       for (const cents of [Number.NaN, new Map(), Buffer.alloc(1), new Date(Number.NaN), Promise.resolve(1)])
         await expect(orders.send({ value: { cents } })).rejects.toThrow('cannot represent cents')
+      for (const cents of [new URLSearchParams('a=1'), { toJSON: () => Number.NaN }])
+        await expect(orders.send({ value: { cents } })).rejects.toThrow('cannot represent cents')
       await expect(orders.send({ value: { cents: [{ deep: new Set() }] } })).rejects.toThrow('cannot represent deep')
 
       function centsOf(parsed: unknown): number {

@@ -1,7 +1,7 @@
 // What a program sends is what another reads, or the send is refused.
 import { afterAll, expect, test } from 'vitest'
 import { refuseMissingValues } from '../../../src/apps/node-api/nest/kafkajs-shapes.ts'
-import { jsonDecoderOf } from '../../../src/apps/node-api/values.ts'
+import { jsonDecoderOf, jsonEncoderOf } from '../../../src/apps/node-api/values.ts'
 import { Engine, QUICK_GROUPS, upTo, valuesIn } from './package.ts'
 
 const engine = await Engine.open({ memory: true, settings: QUICK_GROUPS })
@@ -61,4 +61,20 @@ test('a transaction stores what a buffer had at each send', async () => {
     for (const letter of 'abc') tx.send(topic, Object.assign(record, { value: record.value.fill(letter) }))
   })
   await expect.poll(() => valuesIn(topic)).toEqual(['a', 'b', 'c'])
+})
+
+test('with json, each getter is read once, also in a value that has a bigint', () => {
+  let reads = 0
+  const counting = () => ({
+    get count() {
+      return ++reads
+    },
+  })
+  const encode = jsonEncoderOf(true)
+  expect(encode([counting(), new Date(0)])).toBe('[{"count":1},"1970-01-01T00:00:00.000Z"]')
+  expect(encode([counting(), 2n ** 60n, counting()])).toBe('[{"count":2},1152921504606846976,{"count":3}]')
+  expect(encode(JSON.parse('{"__proto__":{"a":[1]}}'))).toBe('{"__proto__":{"a":[1]}}')
+  const circle: object[] = []
+  circle.push(circle, circle)
+  expect(() => encode(circle)).toThrow('circular')
 })
