@@ -148,6 +148,7 @@ test.each([
   [String.raw`^\p{Alnum}+$`, 'Oak42', 'p{Alnum}'],
   [String.raw`^[\p{Punct}\p{Digit}]+\P{Blank}$`, '[4`2]x', '42 '],
   [String.raw`^\Q1+[a\\E.$`, '1+[a\\b', '11[a\\b'],
+  [String.raw`^\x{41}$`, 'A', 'x'.repeat(41)],
   [String.raw`^a\h\R$`, 'a\t\r\n', 'ahR'],
   [String.raw`^[\p{L}\_]+$`, 'Köln_', 'p{L}'],
   [String.raw`^\\p\\Q$`, '\\p\\Q', '\\p'],
@@ -162,6 +163,20 @@ test('a value for a meta-schema has the keywords of a schema', () => {
   expect(() => schema.encodeValue({ a: open({ b: { anyOf: [text, { type: 'text' }] } }) })).toThrow(
     '$.a.properties.b.anyOf[1].type must be one or several of',
   )
+})
+
+test('a value for a part of a meta-schema is checked, and an unknown part leads nowhere', () => {
+  const partOf = (path: string) => parse('JSON', { $ref: `http://json-schema.org/draft-07/schema#/${path}` })
+  for (const [path, valid, invalid] of [
+    ['definitions/nonNegativeInteger', 0, -1],
+    ['definitions/stringArray', ['a'], 5],
+    ['definitions/schemaArray', [text], [{ type: 1 }]],
+    ['properties/type', 'string', 'text'],
+  ] as const) {
+    expect(`${partOf(path).encodeValue(valid)}`).toBe(JSON.stringify(valid))
+    expect(() => partOf(path).encodeValue(invalid)).toThrow('must be')
+  }
+  expect(() => partOf('definitions/typo')).toThrow('leads nowhere')
 })
 
 test("a writer's listed values are held against what a reader leaves unevaluated", () => {

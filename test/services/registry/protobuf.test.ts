@@ -224,3 +224,10 @@ test("a message with a well-known name and other fields is not taken for Google'
   const schema = parse('PROTOBUF', 'syntax = "proto3"; package google.protobuf; message FieldMask { int32 paths = 1; }')
   expect(schema.decode(schema.encode('{"paths":7}'))).toBe('{"paths":7}')
 })
+
+test('JSON with a repeated key is refused, and a text that looks like a key is not', () => {
+  const schema = parse('PROTOBUF', of('string a = 1; map<string, int32> b = 2;'))
+  for (const json of ['{"a":"x", "a" : "y"}', '{"b":{"k":1,"k":2}}'])
+    expect(() => schema.encode(json)).toThrow('has a key twice')
+  expect(schema.decodeValue(schema.encode('{"a":"\\"a\\":1"}'))).toMatchObject({ a: '"a":1' })
+})

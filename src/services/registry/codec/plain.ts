@@ -14,7 +14,11 @@ const KEY_TYPES = ['string', 'number', 'bigint', 'boolean']
  */
 export function plainOf(value: unknown): unknown {
   if (typeof value !== 'object') return typeof value === 'function' ? undefined : value
-  if (value === null || Array.isArray(value) || isPlainObject(value)) return value
+  if (
+    value === null ||
+    (Array.isArray(value) ? typeof (value as { toJSON?: unknown }).toJSON !== 'function' : isPlainObject(value))
+  )
+    return value
   return converted(value, true)
 }
 
@@ -48,7 +52,8 @@ function converted(value: { toJSON?: unknown }, heedsToJson: boolean): unknown {
   if (heedsToJson && typeof value.toJSON === 'function') {
     const json: unknown = value.toJSON()
     if (json === null && kindOf(value) === 'Date') return Symbol('an invalid date')
-    return typeof json !== 'object' || json === null || Array.isArray(json) ? plainOf(json) : converted(json, false)
+    if (Array.isArray(json)) return json
+    return typeof json !== 'object' || json === null ? plainOf(json) : converted(json, false)
   }
   const kind = kindOf(value)
   if (kind === 'Map') return objectOf(value as Map<unknown, unknown>)

@@ -87,6 +87,28 @@ export function withoutBlanks(text: string): string {
   return BLANK.test(text) ? text.replace(STRING_OR_BLANKS, '$1') : text
 }
 
+/** The text has no blanks, and the value is what it parses to. Throws if that is nested too deeply. */
+export function hasRepeatedKey(text: string, value: unknown): boolean {
+  const keyCount = keyCountOf(value, 0)
+  // The first count is quick, and too high only if a string has those characters.
+  return countOf('":', text) > keyCount && countOf(':', text.replace(new RegExp(STRING, 'g'), '')) > keyCount
+}
+
+function keyCountOf(value: unknown, depth: number): number {
+  if (typeof value !== 'object' || value === null || value instanceof Digits) return 0
+  if (depth >= DEPTH_MAX) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
+  let count = 0
+  if (Array.isArray(value)) for (const item of value) count += keyCountOf(item, depth + 1)
+  else for (const key in value) count += 1 + keyCountOf((value as JsonObject)[key], depth + 1)
+  return count
+}
+
+function countOf(part: string, text: string): number {
+  let count = 0
+  for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + part.length)) count++
+  return count
+}
+
 /** The text is valid JSON. Its strings get only the escapes that they need. */
 export function withoutEscapes(text: string): string {
   if (!text.includes('\\u') && !text.includes('\\/')) return text

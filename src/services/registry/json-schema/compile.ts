@@ -3,7 +3,7 @@
 import { isObject, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { counted, step } from '../format/steps.ts'
-import { checkKeywords, isNumber, isSchema, META_REF } from './keywords.ts'
+import { checkKeywords, isNumber, isSchema, META_REF, metaCheckOf } from './keywords.ts'
 import {
   ANYTHING,
   HAS_DEFAULT,
@@ -114,7 +114,7 @@ export class Document {
     const [target, document] = (anchor === null ? undefined : scope.targets.get(anchor)) ?? found
     if (target !== undefined) return this.#compile(target, document, scope)
     // Other validators have the meta-schemas built in. We check a value for one as we would a schema's keywords.
-    if (META_SCHEMA.test(ref)) {
+    if (META_SCHEMA.test(ref) && metaCheckOf(ref) !== null) {
       const opaque = { keyword: META_REF, dependsOn: ref }
       return /#./.test(ref) ? { opaque } : { opaque, kinds: ['boolean', 'object'] }
     }

@@ -17,7 +17,7 @@ const CLASSES: ReadonlyMap<string, string> = new Map([
   ['e', String.raw`\x1b`],
 ])
 const LINE_BREAK = String.raw`(?:\r\n|[\n-\r\x85\u2028\u2029])`
-const PART = /\\Q(.*?)(?:\\E|$)|\\([pP]\{[\w=]+\}|.)|[[\]]/gs
+const PART = /\\Q(.*?)(?:\\E|$)|\\([pPx]\{[\w=]+\}|.)|[[\]]/gs
 const PUNCTUATION = /[ -/:-@[-`{-~]/g
 
 export function withoutJava(source: string): string {
@@ -30,6 +30,7 @@ export function withoutJava(source: string): string {
     }
     // A needless escape would put a class into the older syntax, which has no `\p`.
     if (escaped.length === 1 && escaped.match(PUNCTUATION)) return inHex(escaped)
+    if (escaped.startsWith('x{')) return `\\u${escaped.slice(1)}`
     if (escaped === 'R' && !isInClass) return LINE_BREAK
     const members = CLASSES.get(escaped)
     if (members !== undefined) return isInClass ? members : `[${members}]`

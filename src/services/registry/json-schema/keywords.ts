@@ -44,8 +44,27 @@ const OF_SUBSCHEMAS = new Set([
 ])
 const OF_NAMED_SUBSCHEMAS = new Set(['properties', 'patternProperties', 'definitions', '$defs', 'dependentSchemas'])
 
+const isCount: Test = (value) => (typeof value === 'bigint' || Number.isInteger(value)) && (value as number) >= 0
+const testing = (wanted: string, test: Test) => (value: unknown) => (test(value) ? undefined : mustBe(wanted, value))
+
+/** Returns the check of the meta-schema, or of the part of it that the reference names, or null for an unknown part. */
+export function metaCheckOf(ref: string): ((value: unknown) => Mismatch | undefined) | null {
+  const fragment = ref.split('#')[1] ?? ''
+  if (fragment === '') return mismatchOfSchema
+  const [, section, name = ''] = /^\/(definitions|\$defs|properties)\/([\w$]+)$/.exec(fragment) ?? []
+  if (section === 'properties') {
+    const [, wanted, test] = KINDS.find(([keywords]) => keywords.includes(name)) ?? []
+    return test === undefined ? null : testing(wanted!, test)
+  }
+  if (/^(nonNegative|positive)Integer(Default0)?$/.test(name)) return testing('an integer from 0 on', isCount)
+  if (name === 'stringArray') return testing('a list of strings', isListOf(isText))
+  if (name === 'simpleTypes') return testing(`one of ${TYPES.join(', ')}`, (value) => TYPES.includes(value))
+  if (name !== 'schemaArray') return null
+  return (value) => (Array.isArray(value) ? mismatchOfSchemas(value) : mustBe('a list of schemas', value))
+}
+
 /** Checks the keywords of a value that must be a schema, and those of its subschemas. */
-export function mismatchOfSchema(json: unknown): Mismatch | undefined {
+function mismatchOfSchema(json: unknown): Mismatch | undefined {
   if (!isObject(json)) return isSchema(json) ? undefined : mustBe('a schema', json)
   step(20)
   for (const [keywords, wanted, test] of KINDS)

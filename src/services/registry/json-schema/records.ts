@@ -4,6 +4,7 @@ import type { Decoder, Encoder } from '../codec/codecs.ts'
 import { type Form, textOf } from '../codec/input.ts'
 import { Mismatch } from '../codec/mismatch.ts'
 import {
+  hasRepeatedKey,
   type JsonObject,
   parsedBy,
   parseJson,
@@ -12,7 +13,7 @@ import {
   withoutBlanks,
   withoutEscapes,
 } from '../format/json.ts'
-import { DEPTH_MAX, invalid } from '../format/schema.ts'
+import { invalid } from '../format/schema.ts'
 import type { Rules } from './rules.ts'
 import { snapshot } from './snapshot.ts'
 import { Validator } from './validate.ts'
@@ -45,33 +46,18 @@ export function jsonEncoder(rules: Rules): Encoder {
     },
     writeJson(json, output) {
       const value = parsedBy(parseExactly, json)
-      const keyCount = keyCountOf(value, 0)
+      const text = withoutBlanks(json)
+      const hasRepeat = hasRepeatedKey(text, value)
       try {
         check.of(value, null)?.refuse(WHOLE)
       } finally {
         validator.retries.clear()
       }
       // The check has seen only the last value of a repeated key, so only that one is stored.
-      const text = withoutBlanks(json)
-      const checked = countOf('":', text) === keyCount ? text : printJson(parseJson(text))
+      const checked = hasRepeat ? printJson(parseJson(text)) : text
       if (!output.utf8(checked)) invalid('it has half of a surrogate pair')
     },
   }
-}
-
-function keyCountOf(value: unknown, depth: number): number {
-  if (typeof value !== 'object' || value === null) return 0
-  if (depth >= DEPTH_MAX) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
-  let count = 0
-  if (Array.isArray(value)) for (const item of value) count += keyCountOf(item, depth + 1)
-  else for (const key in value) count += 1 + keyCountOf((value as JsonObject)[key], depth + 1)
-  return count
-}
-
-function countOf(part: string, text: string): number {
-  let count = 0
-  for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + part.length)) count++
-  return count
 }
 
 /** So large a number gets an exponent, so that it does not come back as a bigint. */

@@ -7,7 +7,7 @@ import { Retries } from '../codec/retries.ts'
 import { excerpt, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
-import { META_REF, mismatchOfSchema } from './keywords.ts'
+import { META_REF, metaCheckOf } from './keywords.ts'
 import { matcherOf } from './pattern.ts'
 import {
   ANYTHING,
@@ -334,8 +334,7 @@ export class Check {
     }
     if (opaque?.keyword === '$ref')
       invalid(`a value cannot be checked, since the $ref ${opaque.dependsOn} leads nowhere`)
-    // A part of a meta-schema, such as its list of types, may be any kind of value.
-    if (opaque?.keyword === META_REF && this.#rules.kinds !== undefined) return mismatchOfSchema(value)
+    if (opaque?.keyword === META_REF) return metaCheckOf(opaque.dependsOn as string)!(value)
     if (condition === undefined) return undefined
     return validator.checkOf(this.#accepts(condition.test, value, met) ? condition.met : condition.unmet).of(value, met)
   }

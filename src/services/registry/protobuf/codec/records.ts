@@ -5,7 +5,7 @@ import type { Decoder, Encoder } from '../../codec/codecs.ts'
 import { type Form, Input, type Read } from '../../codec/input.ts'
 import type { Output } from '../../codec/output.ts'
 import { plainOf } from '../../codec/plain.ts'
-import { parseValue } from '../../format/json.ts'
+import { hasRepeatedKey, parseValue, withoutBlanks } from '../../format/json.ts'
 import { DEPTH_MAX, invalid, orError, SchemaError } from '../../format/schema.ts'
 import { type File, type Message, messagesOf, packageScope } from '../descriptors.ts'
 import { isEntry } from '../positions.ts'
@@ -83,7 +83,12 @@ export class ProtobufRecords {
       for (const number of head) output.zigzag(number)
       write(plainOf(value), output)?.refuse(type.typeName)
     }
-    return { writeValue, writeJson: (json, output) => writeValue(parseValue(json), output) }
+    const writeJson = (json: string, output: Output) => {
+      const value = parseValue(json)
+      if (hasRepeatedKey(withoutBlanks(json), value)) invalid('one of its objects has a key twice')
+      writeValue(value, output)
+    }
+    return { writeValue, writeJson }
   }
 
   /**
