@@ -15,7 +15,7 @@ export class ProfileStore {
   readonly #variable: string | undefined
 
   constructor({ XDG_CONFIG_HOME, MILLRACE_PROFILE }: NodeJS.ProcessEnv) {
-    this.#folder = join(XDG_CONFIG_HOME || join(homedir(), '.config'), 'millrace')
+    this.#folder = join(XDG_CONFIG_HOME || join(homeOrRoot(), '.config'), 'millrace')
     this.#variable = MILLRACE_PROFILE || undefined
   }
 
@@ -75,5 +75,14 @@ export class ProfileStore {
         `MILLRACE_PROFILE=${text} names both a file and a profile: write ./${text}, or use --profile`,
       )
     return isFile
+  }
+}
+
+/** A container may run as a user without a name or a home. That user has no profiles. */
+function homeOrRoot(): string {
+  try {
+    return homedir()
+  } catch {
+    return '/'
   }
 }
