@@ -33,6 +33,18 @@ test('perf queue counts the jobs that its worker has run', async () => {
   expect(await jsonOf('group describe perf-jobs')).toMatchObject([{ offsets: [{ currentOffset: 50, lag: 0 }] }])
 })
 
+test("perf queue passes a topic's earlier records, and holds none", async () => {
+  await millrace('perf produce used --records 100000 --record-bytes 1')
+  expect(await jsonOf('perf queue used --force --records 3')).toMatchObject({ records: 3 })
+  expect((await millrace('config describe --group perf-used')).join()).toMatch(/^exit 0(?!.*hold)/)
+})
+
+test('calls that stay unacknowledged end the run as a failure', async () => {
+  await millrace('topic create stuck')
+  await cluster.delayNext('Produce', 20_000)
+  expect((await millrace('perf send stuck --seconds 1'))[0]).toBe('exit 1')
+})
+
 test('perf table stores each update, also of one row', async () => {
   expect(await jsonOf('perf table rows --records 20 --keys 1')).toMatchObject({ records: 20, latencyOf: 'update' })
   expect(await printed('get rows key-0 --history')).toHaveLength(20)
@@ -46,7 +58,11 @@ test.each(['send', 'queue', 'table'])('perf %s uses an engine, and removes its d
 
 test("the library's refusals end the command with a line", async () => {
   const tooLong = await millrace('perf send long --record-bytes 5000000')
-  expect(tooLong).toEqual(['exit 1', expect.stringContaining('exceeds max.message.bytes')])
+  expect(tooLong).toEqual([
+    'exit 1',
+    '! millrace: long is a new topic',
+    expect.stringContaining('exceeds max.message.bytes'),
+  ])
   const noFolder = await millrace(`perf send inside --engine ${directory}/absent`)
   expect(noFolder).toEqual(['exit 1', expect.stringContaining('--engine needs a folder that exists')])
 })

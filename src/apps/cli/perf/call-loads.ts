@@ -1,6 +1,9 @@
 // The loads of `millrace perf send` and `millrace perf queue`.
 import type { CallLoad, CallOptions } from './calls.ts'
 
+/** The group outlasts the run, so it must not keep the topic's records. It needs no rights on configs for these. */
+const SPARING = { from: 'end', holdRetention: false, deadLetterTopic: null, isolation: 'read_uncommitted' } as const
+
 export interface SendOptions extends CallOptions {
   readonly keys: number
 }
@@ -28,7 +31,7 @@ export function queueLoad(name: string, { concurrency, prefetch, partitions }: Q
       const topic = await log.topic(name, { partitions })
       const run = crypto.randomUUID().slice(0, 8)
       const waiting = new Map<string, () => void>()
-      const options = { group: `perf-${name}`, topics: [name], concurrency, prefetch, deadLetterTopic: null }
+      const options = { ...SPARING, group: `perf-${name}`, topics: [name], concurrency, prefetch }
       const worker = log.work(options, ({ key }) => {
         waiting.get(`${key}`)?.()
         waiting.delete(`${key}`)

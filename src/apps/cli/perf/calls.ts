@@ -1,7 +1,7 @@
 // Measures a call of the Node API, on brokers or on an engine. It loads the library as a program would, so that the
 // figures are those of a program.
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, realpath, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { formatAddress } from '../../../base/config/listeners.ts'
@@ -21,6 +21,8 @@ import { limited, type PerfOptions, requireUnused } from './options.ts'
 
 /** The library refuses a send when its memory for unacknowledged records is used up. */
 const IN_FLIGHT_BYTES_MAX = 16 << 20
+/** Calls that are not acknowledged this long after the end make the run a failure. */
+const CLOSE_MS = 5000
 
 export interface CallOptions extends PerfOptions {
   readonly recordBytes: number
@@ -92,7 +94,7 @@ async function requireNewOrUnused(topic: string, options: CallOptions, terminal:
   const router = routerOf(options, terminal)
   const leaders = new TopicLeaders(router, topic, 'consumer')
   try {
-    if (!(await isKnown(leaders))) return
+    if (!(await isKnown(leaders))) return router.notify(`${topic} is a new topic`)
     await leaders.open(() => undefined)
     await requireUnused(leaders)
   } finally {
@@ -106,14 +108,21 @@ async function usingLog({ bootstrap, engine }: CallOptions, terminal: Terminal, 
   const refuse = ({ code }: NodeJS.ErrnoException) => {
     throw new InputError(`--engine needs a folder that exists and may be written to, which ${engine} is not (${code})`)
   }
-  const dir = engine === undefined ? null : await mkdtemp(join(engine, 'millrace-perf-')).catch(refuse)
+  const dir =
+    engine === undefined
+      ? null
+      : await mkdtemp(join(await realpath(engine).catch(refuse), 'millrace-perf-')).catch(refuse)
   try {
     const security = { [GIVEN_SECURITY]: bootstrap[0]!.security }
-    await using log =
+    const log =
       dir === null
         ? await library('millrace/client').connect({ bootstrap: bootstrap.map(formatAddress), onNotice, ...security })
         : await library('millrace').Engine.open({ dir, onNotice })
-    await use(log)
+    await use(log).catch(async (error) => {
+      await log.close({ timeoutMs: CLOSE_MS }).catch(() => undefined)
+      throw error
+    })
+    await log.close({ timeoutMs: CLOSE_MS })
   } catch (cause) {
     // The library has its own copies of the error classes that the command knows.
     throw new InputError((cause as Error).message, { cause })
