@@ -14,8 +14,8 @@ const WAITING_BYTES_MAX = 1 << 20
 /** A pipe holds 64 KiB, so a reader that is only slow gets several MB a second. */
 const RETRY_MS_MIN = 10
 const RETRY_MS_MAX = 1000
-/** An exit waits this long for a reader that takes nothing. */
-const EXIT_WAIT_MS = 200
+/** An exit waits this long for a reader that takes nothing. On a busy host, a sound one may pause for a second. */
+const EXIT_WAIT_MS = 2000
 /** The threads that this one starts find the shared count under this key. */
 const ABANDONED = 'millrace.log.abandoned'
 
