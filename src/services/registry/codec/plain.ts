@@ -52,6 +52,7 @@ function converted(value: { toJSON?: unknown }, heedsToJson: boolean): unknown {
   if (heedsToJson && typeof value.toJSON === 'function') {
     const json: unknown = value.toJSON()
     if (json === null && kindOf(value) === 'Date') return Symbol('an invalid date')
+    if (json === undefined && value.toJSON.length > 0) return Symbol('a value whose toJSON needs its key')
     if (Array.isArray(json)) return json
     return typeof json !== 'object' || json === null ? plainOf(json) : converted(json, false)
   }

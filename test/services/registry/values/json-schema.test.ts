@@ -197,3 +197,9 @@ test.each([
   for (const value of valid) expectVerdict(codec, value, true)
   for (const value of invalid) expectVerdict(codec, value, false)
 })
+
+test("an array's toJSON counts, and a member is not dropped because its toJSON gets no key", () => {
+  const codec = codecFor({})
+  expect(`${codec.encodeValue(Object.assign([1], { toJSON: () => ({ items: 1 }) }))}`).toBe('{"items":1}')
+  expect(() => codec.encodeValue({ a: { toJSON: (key: string) => key } })).toThrow('toJSON needs its key')
+})
