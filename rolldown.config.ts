@@ -206,7 +206,7 @@ const programs = [
   ...SERVICE_THREADS.map((name) => cachedThread(name, `require("${CODE_CACHE}").keepCompiledCode("load");\n`)),
 ]
 
-/** What tsc has declared of all that is exported: as it is, and once more as declarations of CommonJS modules. */
+/** Copies tsc's declarations of all that is exported: as they are, and once more for CommonJS modules. */
 const declarations: Plugin = {
   name: 'declarations',
   generateBundle() {

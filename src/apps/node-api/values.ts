@@ -50,7 +50,7 @@ export type Decode = (topic: string, record: LogRecord) => unknown
 const UTF_8 = new TextDecoder('utf-8', { fatal: true })
 
 const LOSING = [isMap, isSet, isPromise, isNativeError, isRegExp, isAnyArrayBuffer]
-/** It ends the walk through a value with a circle, which `JSON.stringify` then names. */
+/** It ends the walk through a circular value, which `JSON.stringify` then names. */
 const USUAL_DEPTH_MAX = 100
 
 /** @internal Returns null without the option. */

@@ -52,7 +52,7 @@ export class CodeFile {
     })
   }
 
-  /** Of several writers the last one wins. `makeCode` is slow, so it is called only if the folder takes a file. */
+  /** The last of several writers wins. `makeCode` is slow, so it is called only if the folder takes a file. */
   write(uses: readonly string[], makeCode: () => Buffer): void {
     // The program has changed V8's flags since this bundle was compiled, and V8 would label the code with the new ones.
     if (cachedDataVersionTag() !== this.#tag) return

@@ -1,7 +1,7 @@
 // The loads of `millrace perf send` and `millrace perf queue`.
 import type { CallLoad, CallOptions } from './calls.ts'
 
-/** The group outlasts the run, so it must not keep the topic's records. It needs no rights on configs for these. */
+/** The group outlasts the run, so it must neither hold the topic's records nor add a dead-letter topic. */
 const SPARING = { from: 'end', holdRetention: false, deadLetterTopic: null, isolation: 'read_uncommitted' } as const
 
 export interface SendOptions extends CallOptions {

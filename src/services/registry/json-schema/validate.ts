@@ -217,7 +217,7 @@ export class Check {
     return isOfKind && value > this.#above && value < this.#below
   }
 
-  /** Of a union such as "an object or null", only one branch can take this kind. */
+  /** A union such as "an object or null" stands for its branch, if only one can take this kind. */
   #byParts(kind: number): Check | null {
     const { anyOf, oneOf, uniqueItems, contains } = this.#rules
     const branches = anyOf ?? oneOf
