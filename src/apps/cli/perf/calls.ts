@@ -1,6 +1,5 @@
 // Measures a call of the Node API, on brokers or on an engine. It loads the library as a program would, so that the
 // figures are those of a program.
-import { randomBytes } from 'node:crypto'
 import { mkdtemp, realpath, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
@@ -18,6 +17,7 @@ import { reportingErrors, routerOf } from '../remote.ts'
 import { InputError, type Terminal } from '../terminal.ts'
 import { measure } from './measurement.ts'
 import { limited, type PerfOptions, requireUnused } from './options.ts'
+import { fillerOf } from './produce-load.ts'
 
 /** The library refuses a send when its memory for unacknowledged records is used up. */
 const IN_FLIGHT_BYTES_MAX = 16 << 20
@@ -67,7 +67,7 @@ export function measureCalls(topic: string, options: CallOptions, terminal: Term
     if (engine === undefined && !force) await requireNewOrUnused(topic, options, terminal)
     await usingLog(options, terminal, async (log) => {
       const stopped = Promise.withResolvers<void>()
-      const value = Buffer.from(randomBytes(recordBytes).map((byte) => 65 + (byte % 26)))
+      const value = fillerOf(recordBytes)
       const call = await Promise.race([load.open(log, value, stopped.reject), stopped.promise as Promise<never>])
       await measure(options, terminal, load.latencyOf, new AbortController(), (measurement, ending) => {
         let index = 0

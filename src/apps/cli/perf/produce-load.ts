@@ -106,13 +106,17 @@ function coarse(count: number): number {
   return count & (-1 << Math.max(0, 28 - Math.clz32(count)))
 }
 
-/** Values are random capital letters, as in Kafka's own tool. A returned batch is valid until the next call. */
+/** Values are random capital letters, as in Kafka's own tool. */
+export function fillerOf(bytes: number): Buffer {
+  return Buffer.from(randomBytes(bytes).map((byte) => 65 + (byte % 26)))
+}
+
+/** A returned batch is valid until the next call. */
 function batchMaker({ recordBytes, codec, crc32c }: ProduceLoad): (recordCount: number) => Uint8Array {
   const made = new Map<number, Uint8Array>()
-  const value = () => randomBytes(recordBytes).map((byte) => 65 + (byte % 26))
   return (recordCount) => {
     if (!made.has(recordCount)) {
-      const records = Array.from({ length: recordCount }, () => ({ value: value(), timestampMs: 0 }))
+      const records = Array.from({ length: recordCount }, () => ({ value: fillerOf(recordBytes), timestampMs: 0 }))
       made.set(recordCount, compressedBatch(batchOf(records), codec, crc32c))
     }
     const batch = made.get(recordCount)!
