@@ -41,7 +41,7 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && isUint8Array(value)
 }
 
-export function isPlainObject(value: { toJSON?: unknown }): boolean {
+function isPlainObject(value: { toJSON?: unknown }): boolean {
   return Object.getPrototypeOf(value) === Object.prototype && value.toJSON === undefined
 }
 
